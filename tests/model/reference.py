@@ -361,11 +361,13 @@ def grade_of_lost_member(state: State, target: int) -> str:
 
 
 def grade_of_stopped_member(state: State, target: int) -> str:
-    """As for a restart; but the members that may recover by themselves must remain a majority."""
+    """As for a restart; but the members that may recover by themselves must remain a majority, or all in an outage."""
     voters = [number for number, m in enumerate(state.members) if m.votes and not m.newly_added]
     hopes = [number for number in voters if state.members[number].up or state.members[number].stuck]
     grade = grade_of_restarted_member(state, target)
-    return "degraded" if grade == "safe" and target in hopes and len(hopes) == len(voters) // 2 + 1 else grade
+    has_writes = state.primaries and _left(state, frozenset()).takes_writes
+    is_needed = len(hopes) == len(voters) // 2 + 1 or not has_writes
+    return "degraded" if grade == "safe" and target in hopes and is_needed else grade
 
 
 def grade_of_restarted_member(state: State, target: int) -> str:

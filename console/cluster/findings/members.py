@@ -23,7 +23,7 @@ from console.cluster.findings.network import (
 from console.cluster.findings.replica_set import MAX_RECENT_FAILURES, RECENT_PERIOD_TEXT, find_peers_that_reach_member
 from console.cluster.findings.steps import (
     suggest_checking_member,
-    suggest_ending_freeze,
+    suggest_ending_freezes,
     suggest_login_fix,
     suggest_resync,
     suggest_start,
@@ -55,7 +55,7 @@ RESYNC_INSTRUCTIONS = (
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
-    step=(suggest_start, suggest_ending_freeze, suggest_checking_member, "start mongod on {subject}"),
+    step=(suggest_start, suggest_ending_freezes, suggest_checking_member, "start mongod on {subject}"),
     advice="start it",
 )
 def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:

@@ -8,9 +8,7 @@ from console.cluster.fault_tolerance.elections import (
     ELECTION_DURATION_S,
     count_recent_failovers,
     explain_blocked_election,
-    is_electing,
     is_switching_primary,
-    measure_time_without_primary_s,
 )
 from console.cluster.fault_tolerance.primary import describe_available_votes, explain_unknown_primary
 from console.cluster.fault_tolerance.redundancy import Quorum, measure_quorum
@@ -29,7 +27,7 @@ from console.cluster.findings.finding import (
 from console.cluster.findings.network import (
     suggest_checking_path_to_members,
 )
-from console.cluster.findings.steps import suggest_login_fix, suggest_majority_recovery
+from console.cluster.findings.steps import suggest_ending_freezes, suggest_login_fix, suggest_majority_recovery
 from console.cluster.service.visibility import has_unread_voter
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
@@ -41,25 +39,13 @@ MAX_RECENT_FAILURES = 2
 RECENT_PERIOD_TEXT = f"in the last {INSTABILITY_WINDOW_S / 60:g} minutes"
 
 
-def _suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
-    """A freeze cannot be read, but explains an election that is possible and overdue. `unfreeze` needs a Primary."""
-    if (
-        is_electing(snapshot)
-        or measure_time_without_primary_s(snapshot) is None
-        or explain_blocked_election(snapshot.replica_set)
-    ):
-        return None
-    names = join_names(member.name for member in snapshot.replica_set.members if member.electable)
-    return NextStep(label=f"run `rs.freeze(0)` on {names}; if no election follows, read their logs")
-
-
 @register_diagnosis(
     "no-primary",
     title="There is no Primary: no member accepts writes",
     incident=IncidentText("no Primary", Precision.SYMPTOM),
     critical=FindingRank.OUTAGE,
     layer=Layer.WRITES,
-    step=(_suggest_ending_freezes, "wait 10 s for the election, then read the members' logs"),
+    step=(suggest_ending_freezes, "wait 10 s for the election, then read the members' logs"),
     advice="wait for the election (about 10 s); then look at the members' logs",
 )
 def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:

@@ -3,6 +3,11 @@
 from collections.abc import Iterable
 
 from console.cluster.fault_tolerance.balancer_clients import is_standby
+from console.cluster.fault_tolerance.elections import (
+    explain_blocked_election,
+    is_electing,
+    measure_time_without_primary_s,
+)
 from console.cluster.fault_tolerance.primary import find_login_refusal
 from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend
 from console.cluster.fault_tolerance.virtual_addresses import do_servers_fail_partly, list_peers_of_cut_off_balancer
@@ -20,6 +25,7 @@ from console.cluster.snapshot import (
     Snapshot,
     Traffic,
 )
+from console.cluster.text import join_names
 from console.values.reason import ReasonCode, classify
 
 OPEN_LOG_VIEW = NextStep(label=READ_ERRORS_STEP, view="logs")
@@ -54,15 +60,19 @@ def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | 
     return OPEN_LOG_VIEW if is_unusual else None
 
 
-def suggest_ending_freeze(_: Finding, snapshot: Snapshot) -> NextStep | None:
-    """Each member that could replace the lost Primary is frozen. `unfreeze` would need a Primary."""
+def suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
+    """A freeze cannot be read, but explains an election that is possible and overdue. `unfreeze` needs a Primary."""
     replica_set = snapshot.replica_set
-    frozen = {freeze.address for freeze in snapshot.election_freezes if freeze.until > snapshot.at}
-    successors = [member for member in replica_set.members if member.electable]
-    can_elect = replica_set.has_primary is False and replica_set.voters_up >= replica_set.majority
-    if can_elect and successors and all(member.address in frozen for member in successors):
-        return NextStep(label=f"run `rs.freeze(0)` on {successors[0].name}", is_final=True)
-    return None
+    if replica_set.has_primary is not False or replica_set.voters_up < replica_set.majority:
+        return None
+    if (
+        is_electing(snapshot)
+        or measure_time_without_primary_s(snapshot) is None
+        or explain_blocked_election(replica_set)
+    ):
+        return None
+    names = join_names(member.name for member in replica_set.members if member.electable)
+    return NextStep(label=f"run `rs.freeze(0)` on {names}; if no election follows, read their logs")
 
 
 def suggest_starting_voter(_: Finding, snapshot: Snapshot) -> NextStep | None:
