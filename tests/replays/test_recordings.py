@@ -19,10 +19,6 @@ from tests.replays.recording import FOLDER, FORMAT_VERSION, Call, Recording, dec
 pytestmark = pytest.mark.thorough
 
 MAX_BYTES = 3_000_000
-NOT_RECORDED = {
-    "busy-cores",
-    "stop-all-balancers-behind-ssh",
-}
 
 
 def make_document(view: object) -> str:
@@ -30,9 +26,9 @@ def make_document(view: object) -> str:
     return encode(Recording(opened_at=datetime.now(UTC), cluster_file="", calls=calls, attempts={}))
 
 
-def test_every_fault_and_normal_situation_is_recorded_or_listed() -> None:
+def test_every_fault_and_normal_situation_is_recorded() -> None:
     cases = [*(fault for fault in FAULTS.values() if fault.harmful), *list_periods(minutes=1, starts=1)]
-    assert {case.name for case in cases} - set(list_names()) == NOT_RECORDED
+    assert {case.name for case in cases} - set(list_names()) == set()
 
 
 def test_recordings_and_approved_texts_are_small() -> None:
