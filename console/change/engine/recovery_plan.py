@@ -91,7 +91,6 @@ def _judge_rollback(
         effect=Effect.OTHER,
         checks=checks,
         steps=steps,
-        notes=(),
         new_node=None,
     )
     return replace(judgement, plan=rollback)

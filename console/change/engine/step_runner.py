@@ -5,14 +5,18 @@ until the cluster has been read again. A step that fails is rolled back together
 After the last step, client_proof.py decides whether the run is done.
 """
 
+import asyncio
 import time
 from collections.abc import Container
 from contextlib import AbstractAsyncContextManager
 from functools import partial
 from math import inf
+from typing import TypeGuard
 
 from msgspec.structs import replace
 
+from console.change.actions.balancers.handover import estimate_election_s
+from console.change.actions.balancers.operations import StartOrStopFailoverService
 from console.change.actions.nodes.failed_start import ServiceExitDetector, read_log_tail
 from console.change.actions.pools.servers import make_session_wait_step
 from console.change.engine.address_guard import AddressGuard
@@ -113,6 +117,9 @@ class StepRunner:
         if report.has_attempts and (failure := (await self._measure_clients()).failure):
             self._run.stopped_by_guard = True
             summary = join_sentences(f"{summary}, but {failure}", CHECK_CLUSTER_HINT)
+        elif missed := describe_missed_clients(self._run.confirmed_plan, self._cluster.poller.snapshot()):
+            self._run.stopped_by_guard = True
+            summary = f"rolled back, but {missed}"
         return Outcome.DONE, f"{self._run.plan.title}: {summary}"
 
     async def _conclude(self) -> tuple[Outcome, str]:
@@ -308,6 +315,8 @@ class StepRunner:
         self._cluster.poller.request_proof_reads(self._run.plan.target)
         reader = ProofEvaluator(step.proof, self._cluster, began_s, step.timeout_s, self._exits)
         result = await self._prove(number, step, reader)
+        if _is_rejoin(step.op):
+            self._clients.note_change()
         if reader.service_exited:
             self._run.has_service_exited = True
             await self._show_log(number)
@@ -456,6 +465,9 @@ class StepRunner:
                 )
                 break
             report.add_result(number, result)
+            if is_requested and result.is_satisfied and _is_rejoin(step.undo):
+                await asyncio.sleep(estimate_election_s(self._cluster.poller.snapshot(), step.undo.node))
+                self._clients.note_change()
             if not result.is_satisfied and step.undo_failure_stops_rollback:
                 report.add_remaining_steps(number - 1)  # a server that does not start must not get traffic again
                 break
@@ -526,3 +538,8 @@ class StepRunner:
 
 def _is_satisfied(result: ProofResult) -> bool:
     return result.is_satisfied
+
+
+def _is_rejoin(operation: Operation) -> TypeGuard[StartOrStopFailoverService]:
+    """The address moves some seconds later. Until then, the answers are those of the former holder."""
+    return isinstance(operation, StartOrStopFailoverService) and operation.verb == "start"

@@ -93,6 +93,7 @@ def judge_operations(
         plan,
         checks=tuple(merge_checks((), checks)),
         impact=impact,
+        notes=tuple(dict.fromkeys(note for each in equivalents for note in each.notes)) if is_rollback else plan.notes,
         overridden_hold_owner=next(filter(None, owners), ""),
         hold=_choose_hold(plan, own, equivalents, states[-1], is_rollback=is_rollback),
     )

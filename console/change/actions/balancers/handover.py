@@ -38,7 +38,7 @@ from console.cluster.fault_tolerance.virtual_addresses import (
 )
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.fault_tolerance.worsening import mark_harmless
-from console.cluster.snapshot import Health, ServiceState, Snapshot
+from console.cluster.snapshot import Health, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import inflect, join_names
 
@@ -120,13 +120,18 @@ def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) ->
         yield from check_standby(snapshot, name)
 
 
+def estimate_election_s(snapshot: Snapshot, name: str) -> float:
+    """For how long after its return this host may still take an address."""
+    hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
+    intervals_s = (router.advertisement_interval_s for host in hosts for router in host.routers)
+    return VRRP_ELECTION_INTERVAL_COUNT * max(intervals_s, default=1.0)
+
+
 def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestorePools | None) -> tuple[Step, ...]:
     """Restore its pools, and only then let it take addresses again."""
     name = own.node
     steps = make_pool_restore_steps(restore) if restore else ()
-    hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
-    intervals_s = (router.advertisement_interval_s for host in hosts for router in host.routers)
-    election_s = VRRP_ELECTION_INTERVAL_COUNT * max(intervals_s, default=1.0)
+    election_s = estimate_election_s(snapshot, name)
     step = Step(
         description=f"let {name} take clients again: start {own.title}",
         op=StartOrStopFailoverService(name, "start"),
@@ -137,11 +142,19 @@ def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestoreP
         stable_for_s=election_s,
         undo_failure_stops_rollback=True,
     )
-    if list_successor_balancers(snapshot, name):
+    are_clients_served = snapshot.availability.requests.result is SuccessState.YES
+    if list_successor_balancers(snapshot, name) or (are_clients_served and _may_unread_peer_serve(snapshot, name)):
         stopped = FailoverServiceInState(name, is_failover_running=False)
         undo = StartOrStopFailoverService(name, "stop")
         step = replace(step, undo=undo, undo_proof=stopped, undo_note=f"stop {own.title} again")
     return *steps, step
+
+
+def _may_unread_peer_serve(snapshot: Snapshot, name: str) -> bool:
+    """Then this load balancer can be neither compared with that peer, nor given the state of its pools."""
+    peers = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts if host.node != name)
+    is_unread = any(b and b.health is Health.UNKNOWN for b in (snapshot.find_balancer(host.node) for host in peers))
+    return is_unread and may_peer_serve(snapshot, name) and not list_successor_balancers(snapshot, name)
 
 
 def assess_balancer_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
@@ -218,10 +231,13 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         closed = join_names(entry.server for entry in restore.disabled_servers)
         note = f"{name} may get clients at once: for a moment, they can reach {closed}."
         notes = [note] if restore.disabled_servers else []
-    if not snapshot.probes and list_successor_balancers(snapshot, name):
+    if not snapshot.probes:
         notes.append(f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients.")
-    if not service_runs and list_successor_balancers(snapshot, name):
+    if not service_runs and len(snapshot.balancers) > 1:
         notes.append(f"A server that was configured elsewhere while {name} was down is not added to it.")
+    if _may_unread_peer_serve(snapshot, name):
+        risk = f"{name} may take the clients of a load balancer that cannot be read"
+        plan = replace(plan, impact=plan.impact.degrade(risk))
     return replace(
         plan,
         checks=(*plan.checks, *checks, *check_balancer_writable(snapshot, name)),
