@@ -22,6 +22,11 @@ def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str:
     for role in node.roles:
         if use := _describe_use(snapshot, node.name, role):
             return use
+    unread = (
+        b.name for b in snapshot.balancers if b.health is Health.UNKNOWN and not _has_balancer_left(snapshot, b.name)
+    )
+    if "app" in node.roles and not node.is_spare and (balancer := next(unread, "")):
+        return f"{balancer} cannot be read, and may send it clients. Run `config test`"
     if "member" in node.roles and not is_member_off(snapshot, node.name):
         return f"its mongod may still run. Stop it first, on its host or with `stop {node.name}`"
     return ""

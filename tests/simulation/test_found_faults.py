@@ -3,7 +3,18 @@
 import pytest
 
 from tests.simulation.play import play
-from tests.simulation.scenario import Act, Event, FollowCard, Reopen, Replace, Scenario, Wait
+from tests.simulation.scenario import (
+    Act,
+    Event,
+    FollowCard,
+    FollowRunbook,
+    Interrupt,
+    Recover,
+    Reopen,
+    Replace,
+    Scenario,
+    Wait,
+)
 from tests.simulation.world.faults import Fault
 from tests.simulation.world.site import Site
 
@@ -200,6 +211,80 @@ CASES = {
         Site(members="remote"),
         [Act("freeze", "db2"), Fault("power cut", "db1"), FollowCard()],
         "run `rs.freeze(0)` on db2",
+    ),
+    "the start of a load balancer beside a holder that cannot be read": (
+        Site(),
+        [Act("stop", "lb1"), Fault("harmful file", "lb1"), Fault("console link", "lb2"), Wait(12), Act("start", "lb1")],
+        "a load balancer that cannot be read",
+    ),
+    "the standby lacks the last server of a backend": (
+        Site(admin_servers=("app1",)),
+        [
+            Act("add-server", "app9", {"hold": "1s"}),
+            Fault("power cut", "lb2", 5),
+            Wait(12),
+            Fault("crash", "app1"),
+            FollowCard(),
+        ],
+        "0 load balancers",
+    ),
+    "a move to a standby that has only the failing server": (
+        Site(admin_servers=("app1",)),
+        [
+            Act("add-server", "app9", {"hold": "1s"}),
+            Fault("errors", "app1"),
+            Wait(12),
+            Act("reload", "lb2"),
+            Act("move-address", "lb1"),
+        ],
+        "only failing servers",
+    ),
+    "the former holder answers until the address returns": (
+        Site(has_probe=False, requests_per_s=0.5),
+        [Fault("harmful file", "lb1"), Act("restart", "lb1")],
+        "not measured",
+    ),
+    "a rollback that starts the preferred member": (
+        Site(members="preferred"),
+        [Interrupt(2), Act("restart", "db1"), Recover(rolls_back=True)],
+        "undo restart db1",
+    ),
+    "the removal of a server that an unread load balancer has again": (
+        Site(),
+        [
+            Act("add-server", "app9", {"hold": "1s"}),
+            Act("remove-server", "app1"),
+            Fault("power cut", "lb1", 5),
+            Fault("console link", "lb1"),
+            Wait(12),
+            Replace("app1"),
+        ],
+        "may send it clients",
+    ),
+    "the reboot of the only load balancer while it cannot be read": (
+        Site(shares_machines=True, balancer_count=1),
+        [Act("step-down", ""), FollowRunbook("rolling-patch"), Fault("console link", "lb1"), Wait(12), Recover()],
+        "lb1. A reboot now can make clients fail. Not checked",
+    ),
+    "a rollback that misses the holder": (
+        Site(),
+        [Interrupt(3), Act("stop", "app1"), Fault("console link", "lb1"), Wait(12), Recover(rolls_back=True)],
+        "may not apply to the clients of lb1",
+    ),
+    "the replacement of a server beside a crashed standby": (
+        Site(),
+        [Fault("crash", "lb2"), Wait(6), Replace("app1")],
+        "lb2 may still list app1",
+    ),
+    "the replacement of a dead machine with the only load balancer": (
+        Site(balancer_count=1, shares_machines=True),
+        [Fault("dead machine", "lb1"), Wait(12), Replace("lb1")],
+        "done: Add app9",
+    ),
+    "a load balancer loses a server during its addition": (
+        Site(),
+        [Interrupt(4), Act("add-server", "app9", {"hold": "1s"}), Fault("power cut", "lb2", 5), Wait(12), Recover()],
+        "have lost app9",
     ),
     "a reload without a standby": (
         Site(balancer_count=1),

@@ -82,7 +82,8 @@ def _describe_last_server(snapshot: Snapshot, names: set[str], effect: Effect) -
 def _describe_failing_peers(snapshot: Snapshot, names: set[str]) -> str:
     for pool in group_by_backend(snapshot).values():
         failing = find_failing_servers(pool)
-        leaving = {s.name for s, entry in pool if entry.admin is Admin.READY and not find_fault(s, entry)} & names
+        faulty = {server.name for server, entry in pool if entry.serving and find_fault(server, entry)}
+        leaving = {server.name for server, entry in pool if entry.admin is Admin.READY} & (names - faulty)
         if failing - names and any(not _is_stopped(snapshot, name) for name in leaving):
             return f"more requests go to {join_names(failing - names)}, where they fail"
     return ""

@@ -19,6 +19,7 @@ from console.change.actions.members.add_secondary import choose_parameters_like,
 from console.change.actions.members.configuration import HEALTHY_STATES
 from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
 from console.change.actions.pools.add_server import LIKE_PARAMETER, list_backends_without_server
+from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
 from console.change.model.action import ParameterValue
 from console.change.replacement.machines import NodePair, Replacement, list_switch_off_warnings
@@ -28,6 +29,7 @@ from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.findings.machines import gives_no_sign_of_life
 from console.cluster.removed_nodes import describe_possible_clients, is_in_use, is_member_off
 from console.cluster.snapshot import Admin, Health, Snapshot
+from console.cluster.text import join_names
 from console.cluster.views import MemberConfig
 from console.values.immutable import Immutable
 
@@ -80,7 +82,9 @@ def list_steps(replacement: Replacement, snapshot: Snapshot, old_member: MemberC
         (steps if is_lost else last_steps).append(_remove_server(snapshot, pair.old))
     if pair := pairs.get("balancer"):
         balancer_steps = list(_replace_balancer(snapshot, pair, is_lost=is_lost))
-        is_needed_first = is_lost and not list_other_balancers(snapshot, pair)  # no server can be added without one
+        # No server can be added without one.
+        is_missing = is_lost or not any(balancer.health is Health.UP for balancer in snapshot.balancers)
+        is_needed_first = is_missing and not list_other_balancers(snapshot, pair)
         steps = [*balancer_steps, *steps] if is_needed_first else [*steps, *balancer_steps]
         if is_lost and _may_keep_address(snapshot, pair):
             obstacle = f"Cannot replace {pair.old} yet: {describe_possible_clients(snapshot, pair.old)}."
@@ -191,7 +195,13 @@ def _add_server(snapshot: Snapshot, pair: NodePair) -> ReplacementStep:
 
 def _remove_server(snapshot: Snapshot, name: str) -> ReplacementStep:
     is_removed = not is_in_use(snapshot, name, "app")
-    return ReplacementStep(f"Remove the server {name}", is_removed, "remove-server", name, PERSIST)
+    step = ReplacementStep(f"Remove the server {name}", is_removed, "remove-server", name, PERSIST)
+    server = drop_pools_of_skipped_balancers(snapshot).find_app_server(name)
+    if not is_removed and not (server and server.entries) and (skipped := find_skipped_balancers(snapshot)):
+        return replace(
+            step, obstacle=f"{join_names(skipped)} may still list {name}. Start it, or restore the connection to it."
+        )
+    return step
 
 
 def _replace_balancer(snapshot: Snapshot, pair: NodePair, *, is_lost: bool) -> Iterator[ReplacementStep]:

@@ -51,6 +51,7 @@ def describe_reboot_risks(snapshot: Snapshot, nodes: list[str]) -> str:
     faults = dict.fromkeys(f"{test.subject}: {test.detail.removesuffix('.')}" for test in tests if test.is_fault)
     sentences = [f"It would not come back from a reboot. {'; '.join(faults)}."] if faults else []
     if unchecked := [test for test in tests if test.result is Result.NOT_CHECKED]:
-        more = f"; also {join_names(test.name for test in unchecked[1:])}" if unchecked[1:] else ""
+        others = {test.name for test in unchecked} - {unchecked[0].name}
+        more = f"; also {join_names(others)}" if others else ""
         sentences.append(f"Not checked for a reboot: {unchecked[0].name} ({unchecked[0].detail}){more}.")
     return " ".join(sentences)

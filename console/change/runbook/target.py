@@ -78,7 +78,9 @@ def _list_interrupted_nodes(snapshot: Snapshot, host: Node, task: StageTask, pro
             *snapshot.replica_set.members,
         )
         answering = {part.name for part in parts if part.health is Health.UP}
-        names = [name for name in names if name in answering]
+        # The only load balancer is never taken out, so it may be silent for this console alone.
+        kept = {balancer.name for balancer in snapshot.balancers if not snapshot.find_planned_stop(balancer.name)}
+        names = [name for name in names if name in answering | kept]
     if check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress).ok:
         # A member is expected to rejoin. Clients notice a further reboot only if it has become Primary again.
         secondaries = {member.name for member in snapshot.replica_set.members if not member.writable}

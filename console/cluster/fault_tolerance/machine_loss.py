@@ -8,9 +8,10 @@ from console.cluster.fault_tolerance.serving import (
     BackendKey,
     count_serving_by_backend,
     group_by_backend,
+    group_by_state,
     is_serving,
 )
-from console.cluster.snapshot import Health, Node, Snapshot
+from console.cluster.snapshot import Fault, Health, Node, Snapshot
 from console.cluster.snapshot.machines import get_machine_name, list_shared_machines
 from console.cluster.snapshot.services import list_service_peers
 
@@ -54,6 +55,15 @@ def does_service_survive(snapshot: Snapshot, lost_nodes: Set[str]) -> bool:
     lost_balancers = lost_nodes | {balancer.name for balancer in snapshot.balancers if not balancer.can_take_over}
     counts = count_servers_left(snapshot, lost_nodes)
     return min((count for (balancer, _), count in counts.items() if balancer not in lost_balancers), default=0) > 0
+
+
+def count_servers_after_move(snapshot: Snapshot, lost_nodes: Set[str], holders: Set[str]) -> dict[BackendKey, int]:
+    """A standby has no traffic, so the errors that a server gives one of these holders count there too."""
+    groups = group_by_state(snapshot.app_servers)
+    failing = (
+        group for group in groups if any(e.balancer in holders and e.fault is Fault.ERRORS for e in group[0].entries)
+    )
+    return count_servers_left(snapshot, lost_nodes | {server.name for group in failing for server in group})
 
 
 def count_servers_left(snapshot: Snapshot, lost_nodes: Set[str]) -> dict[BackendKey, int]:

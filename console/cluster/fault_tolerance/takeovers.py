@@ -7,6 +7,7 @@
 Example: lb1 has 100, lb2 has 99, and a check has the weight -20. It already fails on lb2, so lb1 stays with 80 to 79.
 """
 
+from console.cluster.fault_tolerance.machine_loss import count_servers_after_move
 from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
 from console.cluster.snapshot import Health, Snapshot
 
@@ -43,4 +44,8 @@ def count_takeovers(snapshot: Snapshot, shared: VirtualAddress, without: str = "
 
 
 def _list_working(snapshot: Snapshot) -> list[str]:
-    return [balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP and balancer.can_take_over]
+    """Without those that lack a server in a backend that works on another load balancer."""
+    counts = count_servers_after_move(snapshot, set(), holders={balancer.name for balancer in snapshot.balancers})
+    served = {backend for (_, backend), count in counts.items() if count}
+    running = (balancer for balancer in snapshot.balancers if balancer.health is Health.UP and balancer.can_take_over)
+    return [b.name for b in running if all(counts.get((b.name, name)) for name in served.intersection(b.backend_names))]

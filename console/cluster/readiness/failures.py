@@ -18,13 +18,13 @@ from typing import Literal
 from console.cluster.fault_tolerance.database_access import name_servers
 from console.cluster.fault_tolerance.database_takeover import find_cut_off_servers, list_next_primaries
 from console.cluster.fault_tolerance.elections import ELECTION_DURATION_S
-from console.cluster.fault_tolerance.machine_loss import count_servers_left
+from console.cluster.fault_tolerance.machine_loss import count_servers_after_move
 from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import count_serving_servers, describe_votes, measure_quorum
 from console.cluster.fault_tolerance.serving import BackendKey, group_by_backend, list_standby_backups
 from console.cluster.fault_tolerance.simulation import simulate_member_absence
 from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
-from console.cluster.snapshot import Fault, Health, Node, Snapshot, SuccessState
+from console.cluster.snapshot import Health, Node, Snapshot, SuccessState
 from console.cluster.snapshot.machines import list_machines
 from console.cluster.text import inflect, join_names, pluralize
 from console.values.immutable import Immutable
@@ -169,13 +169,8 @@ def _predict_direct(snapshot: Snapshot, lost: Set[str]) -> Takeover:
 
 
 def _predict_servers(snapshot: Snapshot, balancers: Set[str], lost: Set[str]) -> Iterator[Takeover]:
-    """Rule 2. A standby has no traffic, so the errors that a server gives the lost holder count there too."""
-    failing = {
-        server.name
-        for server in snapshot.app_servers
-        if any(entry.balancer in lost and entry.fault is Fault.ERRORS for entry in server.entries)
-    }
-    left = count_servers_left(snapshot, lost | failing)
+    """Rule 2."""
+    left = count_servers_after_move(snapshot, lost, holders=lost)
     counts = {key: count for key, count in left.items() if key[0] in balancers}
     if not counts:
         yield Takeover(None, f"the backends of {join_names(balancers)} cannot be read", UNKNOWN)

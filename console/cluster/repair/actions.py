@@ -144,7 +144,8 @@ def _list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapsho
         for name in _list_former_primaries_first(snapshot):
             outlook = "add all members to the servers' connection string"
             yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
-    if primary is None and get_layer(finding) in DATABASE_LAYERS:  # a locked member cannot be elected
+    has_candidate = any(member.electable and not member.backup_lock for member in snapshot.replica_set.members)
+    if not (primary or has_candidate) and get_layer(finding) in DATABASE_LAYERS:
         for member in (member for member in snapshot.replica_set.members if member.backup_lock and member.priority):
             yield Candidate("release-backup-lock", member.name, Need.OPTIONAL, remark=" after the backup")
     if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:

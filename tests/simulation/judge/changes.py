@@ -15,7 +15,7 @@ from tests.simulation.world.world import World
 
 
 def judge_safe(change: Change, comparison: Comparison) -> Iterator[Violation]:
-    allowed_loss_s = find_allowed_loss_s("SAFE", change.text, comparison.faults)
+    allowed_loss_s = find_allowed_loss_s("SAFE", change.text, comparison)
     if not change.is_safe or allowed_loss_s == inf or has_hidden_fault(comparison.before):
         return
     if harm := comparison.describe_harm(allowed_loss_s):
@@ -27,7 +27,7 @@ def judge_done(change: Change, result: str, world: World, comparison: Comparison
     problem = _describe_missed_purpose(change, world, comparison.before)
     expected = list_working(comparison.before) & list_working(settle(comparison.without_plan))
     stopped = expected - list_working(settle(world))
-    if stopped and not find_allowed_loss_s("done", f"{change.text}\n{result}"):
+    if stopped and not find_allowed_loss_s("done", f"{change.text}\n{result}", comparison):
         problem = f"{min(stopped)} has stopped"
     if problem:
         yield Violation("done", change.action, f"{change.action} {change.target} was done, but {problem}")

@@ -1,14 +1,14 @@
 """All exceptions to a promise. Each applies only if the operator has been shown its sentence."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 from math import inf
 
 from tests.simulation.judge.claims import Promise
-from tests.simulation.world.faults import Fault
+from tests.simulation.judge.comparison import Comparison
 from tests.simulation.world.world import World
 
 NOTICEABLE_FAILURE_COUNT = 20
+OUTDATED_FILE = "outdated file"
 
 
 @dataclass(frozen=True)
@@ -33,7 +33,7 @@ EXCEPTIONS = (
     Exemption("SAFE", "A fault that its test misses reaches them at once", fault="harmful file"),
     Exemption("SAFE", "Without [[probes]] in the cluster file, no request tests", fault="harmful file"),
     # A load balancer was down when a server was added.
-    Exemption("SAFE", "was down is not added to it", fault="errors"),
+    Exemption("SAFE", "was down is not added to it", fault=OUTDATED_FILE),
     # The operator has typed the name of the cluster for this outage.
     Exemption("done", "UNSAFE: "),
     Exemption("done", "new connections were not measured"),
@@ -48,8 +48,10 @@ UNKNOWN_STATE_SENTENCE = "The state of {} is unknown"
 """Without a probe, nothing shows whether a silent load balancer serves its clients, so the card offers no action."""
 
 
-def find_allowed_loss_s(promise: Promise, text: str, faults: Sequence[Fault] = ()) -> float:
-    kinds = {"", *(fault.kind for fault in faults)}
+def find_allowed_loss_s(promise: Promise, text: str, comparison: Comparison) -> float:
+    kinds = {"", *(fault.kind for fault in comparison.faults)}
+    if len({frozenset(balancer.lines) for balancer in comparison.before.balancers.values() if balancer.lines}) > 1:
+        kinds.add(OUTDATED_FILE)
     return sum(e.loss_s for e in EXCEPTIONS if e.promise == promise and e.sentence in text and e.fault in kinds)
 
 

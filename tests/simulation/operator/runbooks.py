@@ -6,6 +6,7 @@ from pathlib import Path
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_machines, load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
+from console.cluster.readiness.failures import list_used_nodes
 from plugins.memory import world as get_memory
 from tests.simulation.judge.losses import judge_switch_off
 from tests.simulation.operator.desk import PATIENCE_S, Desk
@@ -24,7 +25,7 @@ class RunbookOperator:
 
     async def start(self, event: FollowRunbook) -> None:
         session = self._desk.session
-        runbook = adapt_to_machines(load_runbook(event.name, NO_CONFIG), session.snapshot.nodes)
+        runbook = adapt_to_machines(load_runbook(event.name, NO_CONFIG), list_used_nodes(session.snapshot))
         values = runbook.resolve_values(event.values)
         runbook.check_node_names(values, session.snapshot)
         self._timeline.tell(f"runbook {event.name}")

@@ -15,7 +15,7 @@ from console.change.actions.pools.operations import (
 from console.change.actions.pools.proofs import STATE_LABELS
 from console.change.actions.pools.servers import to_backend_server
 from console.change.model.operation import Operation
-from console.cluster.snapshot import Admin, Backend, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, Backend, Fault, Health, PoolMember, Snapshot
 from console.cluster.views import BalancerView
 from console.values.immutable import Immutable
 
@@ -91,7 +91,11 @@ def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None
     if source is None or source.health is not Health.UP:
         return "" if working else "no server is in service there"
     indexes = {backend.name: _index_entries(target, backend.name) for backend in target.pools}
+    failing = {entry.address for entry in source.servers if entry.fault is Fault.ERRORS}
+    answering = {entry.backend for entry in target.servers if entry.serving and entry.address not in failing}
     for other in source.servers:
+        if other.serving and other.address not in failing and other.backend in working - answering:
+            return f"only failing servers of {other.backend} are in service there"
         entry = _find_counterpart(indexes.get(other.backend, {}), other)
         if other.serving and other.backend not in working and (other.backend in indexes or not working):
             return f"no server of {other.backend} is in service there"

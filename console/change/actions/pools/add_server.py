@@ -11,7 +11,7 @@ from console.change.actions.pools import persist, ramp
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.abilities import check_capabilities
 from console.change.actions.pools.checks import check_balancers, check_health
-from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.down_balancers import find_skipped_balancers, skip_down_balancers
 from console.change.actions.pools.model_server import check_equal_settings, copy_settings, find_model
 from console.change.actions.pools.operations import AddServers, BackendServer, ServerSpec
 from console.change.model.action import Action, Parameter, ParameterValue, ReverseAction
@@ -185,7 +185,20 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
     original = replace(snapshot, app_servers=tuple(map(remove_added, snapshot.app_servers)))
     fresh = ACTION.make_plan(original, plan.target, ACTION.parse_parameters(plan.parameters))
-    return (*fresh.checks, *check_capabilities(snapshot, fresh, ACTION.capabilities))
+    capabilities = check_capabilities(snapshot, fresh, ACTION.capabilities)
+    return (*fresh.checks, *capabilities, *_check_lost_entries(snapshot, plan.target, joined))
+
+
+def _check_lost_entries(snapshot: Snapshot, name: str, joined: set[tuple[str, str]]) -> Iterator[Check]:
+    """The run would begin again, and its rollback would delete the entries that serve clients by now."""
+    server = snapshot.find_app_server(name)
+    states = {(entry.balancer, entry.backend): entry.admin for entry in (server.entries if server else ())}
+    lacking = {balancer for balancer, _ in joined - states.keys()} - set(find_skipped_balancers(snapshot))
+    if lacking and any(states.get(key) is Admin.READY for key in joined):
+        fix = f"close this run, and run `add-server {name}` again"
+        yield Check(
+            name=f"load balancers that have lost {name}", ok=False, actual=join_names(lacking), expected="none", fix=fix
+        )
 
 
 def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
