@@ -47,7 +47,7 @@ mkdir -p /etc/systemd/system/keepalived.service.d
 printf '[Service]\nExecStart=/usr/sbin/keepalived -n\n' >/etc/systemd/system/keepalived.service.d/override.conf
 """
 OTHER_FAULT_BY_VARIANT = {
-    "packages": ("echo Listen 22 >>/etc/apache2/ports.conf", "also uses port 22", "systemctl is-failed apache2"),
+    "packages": ("echo Listen 22 >>/etc/apache2/ports.conf", "also uses port 22", "systemctl is-failed apache2 ssh"),
     "docker": (
         "chown root /opt/passwork/conf/mongo/mongod.key",
         "mongod.key",
@@ -89,7 +89,7 @@ def test_waiting_faults_are_foretold_without_false_alarms_or_changes(site: Small
     with ThreadPoolExecutor() as threads:
         list(threads.map(site.reboot, BALANCERS))
     assert set(site.run("pw2", "ps -e -o comm=").split()).isdisjoint(STOPPED_BY_VARIANT[site.variant])
-    wait_until("the service on pw1 fails", lambda: site.run("pw1", f"if {proof} >&2; then echo yes; fi"))
+    wait_until("a service on pw1 fails", lambda: site.run("pw1", f"if {proof} >&2; then echo yes; fi"))
     for name in BALANCERS:
         assert site.read_server_states(name) == {}
         assert site.lab.says(name, "systemctl", "is-active", "keepalived") != "active"
