@@ -75,8 +75,9 @@ def test_a_note_warns_of_the_election_that_follows(target: str, priority: float,
     assert note.startswith(f"{wins} will then have a higher priority than the Primary, db1")
 
 
-def test_a_lagging_member_does_not_take_over() -> None:
-    assert plan(with_member(calm(), "db3", lag_s=60.0), "db3", 2).notes == ()
+def test_a_lagging_member_takes_over_later() -> None:
+    [note] = plan(with_member(calm(), "db3", lag_s=60.0), "db3", 2).notes
+    assert note == "db3 has priority 2: it becomes Primary as soon as it can be elected."
 
 
 @pytest.mark.parametrize("value", [-1, 1001, "high"])
