@@ -9,7 +9,7 @@ from console.change.actions.pools.down_balancers import list_backend_servers
 from console.change.model.evaluation import evaluate_checks, evaluate_health
 from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_virtual_addresses
-from console.cluster.snapshot import Snapshot, sum_sessions
+from console.cluster.snapshot import Snapshot, SuccessState, sum_sessions
 from console.cluster.text import join_names, pluralize
 from console.values.immutable import Immutable
 
@@ -86,10 +86,21 @@ class FailoverServiceInState(Immutable, Proof, tag="HasFailover"):
         for shared in list_virtual_addresses(snapshot, self.node):
             if unread := [h.node for h in shared.hosts if h.node in shared.holders and is_outdated(h.age_s, since_s)]:
                 return make_no_data_result(f"from {join_names(unread)}")
+            unknown = [host.node for host in shared.hosts if not host.is_known]
+            if unknown and not shared.holders and self._may_peer_hold_address(snapshot, since_s):
+                facts.append(f"{join_names(unknown)} cannot be read, and may hold {shared.address}")
+                continue
             if len(shared.holders) != 1:
                 return ProofResult(False, f"holders of {shared.address}: {join_names(shared.holders)}")
             facts.append(f"{shared.holders[0]} holds {shared.address}")
         return ProofResult(True, ", ".join(facts))
+
+    def _may_peer_hold_address(self, snapshot: Snapshot, since_s: float) -> bool:
+        """A host in the election would take a free address. After it has left, only a new success shows a holder."""
+        if self.is_failover_running:
+            return not snapshot.availability.requests.is_failing
+        fresh = (probe for probe in snapshot.probes if not (probe.balancer or is_outdated(probe.age_s, since_s)))
+        return any(probe.result is SuccessState.YES for probe in fresh)
 
 
 class PoolsRestored(Immutable, Proof, tag="PoolsRestored"):

@@ -55,7 +55,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan = add_steps_around_start(state, plan, failover, service_runs=roles.is_running)
     for name in returning:
         plan = _return_balancer(_predict_pools(snapshot, plan, target), plan, name, service_runs=roles.is_running)
-    # After a crash, a load balancer of the same service would take its address back untested.
+    # After a crash, a load balancer of the same service would take its address back untested, so its checks apply.
     for host in filter(None, (find_failover_status(snapshot, peer.name) for peer in peers)):
         if host.is_running and not roles.is_running:
             plan = _add_balancer_steps(_predict_pools(snapshot, plan, target), plan, host, service_runs=False)
