@@ -286,6 +286,31 @@ CASES = {
         [Interrupt(4), Act("add-server", "app9", {"hold": "1s"}), Fault("power cut", "lb2", 5), Wait(12), Recover()],
         "have lost app9",
     ),
+    "the last server hangs beside a machine without power": (
+        Site(server_count=2, shares_machines=True),
+        [Fault("power cut", "app2"), Wait(1), Fault("hang", "app1"), FollowCard()],
+        "run restart app1",
+    ),
+    "the last server hangs after an election": (
+        Site(server_count=2, shares_machines=True),
+        [Fault("power cut", "app1"), Wait(6), Fault("hang", "app2"), FollowCard()],
+        "run restart app2",
+    ),
+    "a server crashes behind a load balancer that cannot be read": (
+        Site(balancer_count=1, admin_servers=("app1",)),
+        [Fault("console link", "lb1"), Fault("crash", "app1"), Wait(6), FollowCard()],
+        "run start app1",
+    ),
+    "a started server beside one that fails": (
+        Site(server_count=2),
+        [Fault("crash", "app1"), Fault("errors", "app2"), Wait(12), FollowCard(2)],
+        "run drain app2",
+    ),
+    "the start of a standby while the holder cannot be read": (
+        Site(),
+        [Act("stop", "lb2"), Fault("console link", "lb1"), Wait(12), Act("start", "lb2")],
+        "done: Start lb2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -62,6 +62,7 @@ class SharedFaultTracker:
 
     def __init__(self) -> None:
         self._episodes: dict[str, _Episode] = {}
+        self._exited_at: dict[str, datetime] = {}
 
     def link(self, findings: list[Finding], snapshot: Snapshot) -> Iterator[Explanation]:
         """Links the symptoms of each shared fault to one finding on its backend."""
@@ -69,6 +70,9 @@ class SharedFaultTracker:
         self._episodes = {name: e for name, e in self._episodes.items() if e.list_failed_within(MAX_QUIET_TIME, now)}
         if not self._episodes and not any(finding.code in SERVER_SYMPTOM_CODES for finding in findings):
             return
+        self._exited_at |= {server.name: now for server in snapshot.app_servers if has_exited(server)}
+        # A server that was just started lacks its checks for a moment, which is no turn of a shared fault.
+        starting = {name for name, at in self._exited_at.items() if abs(now - at) <= MAX_QUIET_TIME}
         covered: set[str] = set()
         for backend, servers in _list_servers_by_backend(snapshot).items():
             if len(servers) < 2 or servers & covered:
@@ -80,9 +84,10 @@ class SharedFaultTracker:
                 for symptom in symptoms
                 if symptom.code in SERVER_SYMPTOM_CODES and (episode.subject or not _is_only_unread(symptom, snapshot))
             }
-            episode.record(failing, now)
+            episode.record(failing if episode.subject else failing - starting, now)
             if (
                 not episode.subject
+                and starting.isdisjoint(servers)
                 and _is_shared(episode, servers, symptoms, now)
                 and not _do_servers_pass_other_checks(servers, snapshot)
             ):

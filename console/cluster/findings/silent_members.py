@@ -10,7 +10,7 @@ from datetime import datetime
 
 from msgspec.structs import replace
 
-from console.cluster.findings.app import is_stalled
+from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.causes import MAX_CAUSE_DETECTION_DELAY
 from console.cluster.findings.finding import (
@@ -91,12 +91,15 @@ def _does_one_server_hang(findings: Sequence[Finding], snapshot: Snapshot, histo
     recent = (
         s.name for s in snapshot.app_servers if any((code, s.name) in history.onsets for code in SERVER_SYMPTOM_CODES)
     )
-    affected = {name for name in recent if not is_timing_out(snapshot.find_node(name))}
+    affected = {
+        name
+        for name in recent
+        if not (is_timing_out(snapshot.find_node(name)) or has_exited(snapshot.find_app_server(name)))
+    }
     onsets = [
         history.get_onset(f, snapshot.at) for f in findings if f.code == "server-down" and {f.subject} == affected
     ]
-    is_lasting = any(snapshot.at - onset > MAX_CAUSE_DETECTION_DELAY for onset in onsets)
-    return is_lasting and any(server.is_serving for server in snapshot.app_servers)
+    return any(snapshot.at - onset > MAX_CAUSE_DETECTION_DELAY for onset in onsets)
 
 
 def _is_member_silent(name: str, snapshot: Snapshot) -> bool:

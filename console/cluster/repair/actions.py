@@ -31,7 +31,7 @@ from console.cluster.findings.history import ELECTION_CODE
 from console.cluster.findings.machines import is_host_silent
 from console.cluster.findings.network import is_faulty_for_balancers
 from console.cluster.findings.requests import RECENT_RELOAD_S
-from console.cluster.findings.steps import UNREPAIRED_CODE
+from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
 from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.corrections import get_evidence
@@ -113,6 +113,8 @@ def list_actions(
         candidates += _list_servers_to_add(snapshot)
     if _has_restart_helped(snapshot, attempts):  # it takes the server out too, so a drain would only add two steps
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
+    if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone
+        candidates.sort(key=lambda candidate: candidate.action == "step-down")
     postponed = {(c.action, c.target) for c in candidates if c.needs_correction}
     candidates = [c for c in candidates if c.needs_correction or (c.action, c.target) not in postponed]
     possible = (c for c in candidates if c.action not in HOST_ACTIONS or not is_host_silent(c.target, snapshot))

@@ -22,6 +22,9 @@ def put_quickest_repair_first(findings: tuple[Finding, ...], repairs: tuple[Repa
     critical = (finding.cause or finding.key for finding in findings if finding.severity is Severity.CRITICAL)
     steps = filter(None, map(repair_by_cause.get, critical))
     first = next((step for step in steps if not step.hosts), None)
+    if first is None and any(f.code == "balancer-unknown" and f.severity is Severity.CRITICAL for f in findings):
+        # No backend shows whether clients need this server.
+        first = next((step for step in repairs if step.finding[0] == "server-down" and not step.hosts), None)
     if first and first.action in RETURNING_ACTIONS:
         return tuple(sorted(findings, key=lambda finding: (finding.cause or finding.key) != first.finding))
     return findings

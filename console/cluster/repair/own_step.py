@@ -105,7 +105,7 @@ def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snaps
         return False
     if get_layer(finding) not in REQUEST_LAYERS or finding.code == SLOWDOWN_CODE:
         return True
-    if evidence.is_one_operation_slow:  # it holds up one request, and not a server
+    if evidence.is_one_operation_slow and not lacks_workers(evidence):  # it holds up only one request
         return False
     suspects = list_suspects(finding, snapshot)
     if find_outside_cause(evidence, suspects, snapshot) or _fails_before_database(finding, suspects, snapshot):

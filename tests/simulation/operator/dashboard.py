@@ -7,6 +7,7 @@ from console.cluster.findings.finding import NextStep
 from console.cluster.readiness.failures import predict_failures
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes, present_card
+from console.system.waiting import wait_until
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE
 from tests.simulation.judge.losses import judge_survival, judge_tolerance
@@ -16,6 +17,8 @@ from tests.simulation.operator.runbooks import RunbookOperator
 
 NOTICE_S = 20.0
 """The dashboard is judged only when nothing has changed for this long."""
+SEARCH_S = 12.0
+"""The manual says that the card may look for a new cause for this long."""
 
 
 async def follow_card(desk: Desk, step_count: int) -> None:
@@ -24,6 +27,7 @@ async def follow_card(desk: Desk, step_count: int) -> None:
     for _ in range(step_count):
         while (left_s := timeline.changed_s + NOTICE_S - timeline.world.now_s) > 0:
             await asyncio.sleep(left_s)
+        await wait_until(lambda: not _is_searching(desk), SEARCH_S, interval_s=1.0)
         changed_s = timeline.changed_s
         step = await _judge_dashboard(desk)
         if timeline.violation:
@@ -31,6 +35,11 @@ async def follow_card(desk: Desk, step_count: int) -> None:
         await _take_step(desk, step)
         if timeline.changed_s == changed_s:
             return
+
+
+def _is_searching(desk: Desk) -> bool:
+    card = present_card(desk.session.snapshot)
+    return card is not None and "is looking for the cause" in card.texts["Now"]
 
 
 async def _judge_dashboard(desk: Desk) -> NextStep:
