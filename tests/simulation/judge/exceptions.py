@@ -8,6 +8,7 @@ from tests.simulation.judge.comparison import Comparison
 from tests.simulation.world.world import World
 
 NOTICEABLE_FAILURE_COUNT = 20
+NOTICEABLE_FAILURE_S = 3.0
 OUTDATED_FILE = "outdated file"
 
 
@@ -56,8 +57,10 @@ def find_allowed_loss_s(promise: Promise, text: str, comparison: Comparison) -> 
 
 
 def has_hidden_fault(world: World) -> bool:
-    """The promises hold "unless something else fails". A fault that hardly any client meets counts as that."""
-    failing = (server for server in world.list_nodes("app") if server.fails_requests)
+    """The promises hold "unless something else fails". That includes a fault that is new, or that few clients meet."""
+    failing = [server for server in world.list_nodes("app") if server.fails_requests]
+    if any(server.failing_s < NOTICEABLE_FAILURE_S for server in failing):
+        return True
     has_unseen_errors = any(s.failure_count < NOTICEABLE_FAILURE_COUNT or not world.has_clients(s) for s in failing)
     has_broken_tls = any(node.is_up and node.process.has_loaded_harmful_file for node in world.list_nodes("balancer"))
     return has_unseen_errors or (has_broken_tls and not world.site.has_probe)

@@ -91,6 +91,7 @@ class Node:
     process: Process
     fails_requests: bool = False
     """Although it passes its health check."""
+    failing_s: float = 0.0
     failure_count: int = 0
     """Of requests in a row."""
 

@@ -46,6 +46,8 @@ class World:
         self.now_s += TICK_S
         for process in self.processes.values():
             process.tick()
+        for node in self.nodes.values():
+            node.failing_s = node.failing_s + TICK_S if node.fails_requests else 0.0
         self.replica_set.tick()
         for balancer in self.balancers.values():
             balancer.follow_process(self.nodes)
