@@ -88,7 +88,8 @@ def test_waiting_faults_are_foretold_without_false_alarms_or_changes(site: Small
     site.run("pw1", "sysctl net.ipv4.ip_nonlocal_bind=0")  # the network of these machines outlasts a reboot
     with ThreadPoolExecutor() as threads:
         list(threads.map(site.reboot, BALANCERS))
-    assert set(site.run("pw2", "ps -e -o comm=").split()).isdisjoint(STOPPED_BY_VARIANT[site.variant])
+    stopped = set(STOPPED_BY_VARIANT[site.variant])
+    wait_until("the services on pw2 have ended", lambda: stopped.isdisjoint(site.run("pw2", "ps -e -o comm=").split()))
     wait_until("a service on pw1 fails", lambda: site.run("pw1", f"if {proof} >&2; then echo yes; fi"))
     for name in BALANCERS:
         assert site.read_server_states(name) == {}
