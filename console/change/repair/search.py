@@ -19,8 +19,8 @@ from console.change.repair.last_resorts import list_last_resorts
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.format import Runbook
 from console.cluster.fault_tolerance.whatif import SafetyGrade
-from console.cluster.repair.actions import Candidate, Need
 from console.cluster.repair.attempts import Attempts
+from console.cluster.repair.candidate import Candidate, Need
 from console.cluster.repair.candidates import list_candidates
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.questions import Question

@@ -88,18 +88,10 @@ def report_stall_with_silent_member(name: str, symptoms: Sequence[Finding], snap
 
 def _does_one_server_hang(findings: Sequence[Finding], snapshot: Snapshot, history: FindingHistory) -> bool:
     """Drivers stall all servers in turn. One that is the only one for longer has a fault of its own."""
-    recent = (
-        s.name for s in snapshot.app_servers if any((code, s.name) in history.onsets for code in SERVER_SYMPTOM_CODES)
-    )
-    affected = {
-        name
-        for name in recent
-        if not (is_timing_out(snapshot.find_node(name)) or has_exited(snapshot.find_app_server(name)))
-    }
-    onsets = [
-        history.get_onset(f, snapshot.at) for f in findings if f.code == "server-down" and {f.subject} == affected
-    ]
-    return any(snapshot.at - onset > MAX_CAUSE_DETECTION_DELAY for onset in onsets)
+    running = (s.name for s in snapshot.app_servers if not (has_exited(s) or is_timing_out(snapshot.find_node(s.name))))
+    affected = [name for name in running if any((code, name) in history.onsets for code in SERVER_SYMPTOM_CODES)]
+    hangs = (finding for finding in findings if finding.code == "server-down" and affected == [finding.subject])
+    return any(snapshot.at - history.get_onset(hang, snapshot.at) > MAX_CAUSE_DETECTION_DELAY for hang in hangs)
 
 
 def _is_member_silent(name: str, snapshot: Snapshot) -> bool:

@@ -16,27 +16,24 @@ Example: app2 alone fails after a deployment. The actions are `drain app2`, `res
 """
 
 from collections.abc import Iterator
-from enum import Enum, auto
 
 from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
-from console.cluster.fault_tolerance.redundancy import count_serving_servers
-from console.cluster.fault_tolerance.serving import group_by_backend
-from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, list_virtual_addresses
+from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
 from console.cluster.findings.app import has_exited, is_stalled
-from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, NextStep, get_layer
-from console.cluster.findings.history import ELECTION_CODE
+from console.cluster.findings.finding import Layer, NextStep, get_layer
 from console.cluster.findings.machines import is_host_silent
 from console.cluster.findings.network import is_faulty_for_balancers
 from console.cluster.findings.requests import RECENT_RELOAD_S
 from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
 from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
+from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
+from console.cluster.repair.detours import list_detours, list_servers_to_add
 from console.cluster.repair.measured_causes import (
-    Correction,
     find_outside_cause,
     find_wrong_listener,
     lacks_workers,
@@ -44,7 +41,6 @@ from console.cluster.repair.measured_causes import (
 from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
 from console.cluster.snapshot import (
-    Admin,
     AppServer,
     Balancer,
     Finding,
@@ -55,51 +51,18 @@ from console.cluster.snapshot import (
     Snapshot,
 )
 from console.cluster.snapshot.evidence import Evidence, HostFact
-from console.cluster.text import join_names
-from console.values.immutable import Immutable
 
-MAX_PLANNED_NODES = 3
-"""Nodes that share a fault have equal plans, so a few stand for a thousand."""
 STALLED_SESSIONS_DEADLINE = "10s"
 DETOUR_ACTIONS = ("drain", "maint", "move-address", "step-down")
 HOST_ACTIONS = ("restart", "reload", "resync", "move-address")
 """They need a host that runs. A start does not, because it may switch on a virtual machine."""
 
 
-class Need(Enum):
-    """What becomes of a candidate that is refused or used up."""
-
-    OPTIONAL = auto()
-    """It goes around the fault, and is left out."""
-    POSSIBLE = auto()
-    """It may repair the fault, by itself or after a correction."""
-    REQUIRED = auto()
-    """The cluster is not healthy without it, so a person must remove what prevents it."""
-
-
-class Candidate(Immutable):
-    """An action, an instruction, or an instruction and the action that follows it; the texts are as in `Repair`."""
-
-    action: str = ""
-    target: str = ""
-    need: Need = Need.REQUIRED
-    parameters: tuple[tuple[str, str], ...] = ()
-    remark: str = ""
-    outlook: str = ""
-    needs_correction: bool = False
-    """It can help only after a person has worked on the host."""
-    must_be_harmless: bool = False
-    correction: Correction | None = None
-    obstacle: str = ""
-    has_last_resort: bool = False
-    """A runbook may follow that gives up the hosts of the correction."""
-
-
 def list_actions(
     finding: Finding, proposal: NextStep, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
 ) -> list[Candidate]:
     """`proposal` is the step that the finding names itself; its action is planned like any other."""
-    candidates = list(_list_detours(finding, suspects, snapshot))
+    candidates = list(list_detours(finding, suspects, snapshot))
     if proposal.action in ("drain", "maint") and get_layer(finding):
         candidates.append(_make_detour(proposal.action, proposal.target))
     elif proposal.action and proposal.action != "move-address":
@@ -109,8 +72,7 @@ def list_actions(
         candidates.append(Candidate(proposal.action, proposal.target, need, remark=remark))
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
-    if _lacks_server(finding, snapshot):
-        candidates += _list_servers_to_add(snapshot)
+    candidates += list_servers_to_add(finding, snapshot)
     if _has_restart_helped(snapshot, attempts):  # it takes the server out too, so a drain would only add two steps
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone
@@ -127,65 +89,6 @@ def _shorten_wait_for_sessions(candidate: Candidate, snapshot: Snapshot) -> Cand
     if candidate.action in ("drain", "maint", "restart") and server and is_stalled(server):
         return replace(candidate, parameters=(("deadline", STALLED_SESSIONS_DEADLINE),))
     return candidate
-
-
-def _list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
-    """Other ways for the clients: a healthy server that is not used, another load balancer, or the former Primary."""
-    is_critical = finding.severity is Severity.CRITICAL
-    if is_critical and get_layer(finding) in (Layer.BALANCER, Layer.POOL, Layer.ADDRESS):
-        for name in _list_servers_ready_elsewhere(snapshot)[:MAX_PLANNED_NODES]:
-            yield Candidate("ready", name, Need.OPTIONAL)
-    for shared in list_virtual_addresses(snapshot) if is_critical else ():
-        if tuple(shared.holders) == suspects and len(suspects) == 1:
-            [name] = suspects
-            others = join_names((host.node for host in shared.list_candidates(name)), "or")
-            outlook = f"repair {name}, and start it"
-            yield Candidate("move-address", name, Need.OPTIONAL, remark=f" to {others}", outlook=outlook)
-    primary = snapshot.replica_set.primary
-    if primary and is_critical and finding.code == ELECTION_CODE:
-        for name in _list_former_primaries_first(snapshot):
-            outlook = "add all members to the servers' connection string"
-            yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
-    has_candidate = any(member.electable and not member.backup_lock for member in snapshot.replica_set.members)
-    if not (primary or has_candidate) and get_layer(finding) in DATABASE_LAYERS:
-        for member in (member for member in snapshot.replica_set.members if member.backup_lock and member.priority):
-            yield Candidate("release-backup-lock", member.name, Need.OPTIONAL, remark=" after the backup")
-    if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
-        yield from _list_weights_to_restore(snapshot)
-
-
-def _lacks_server(finding: Finding, snapshot: Snapshot) -> bool:
-    is_outage = finding.severity is Severity.CRITICAL and get_layer(finding) in REQUEST_LAYERS
-    return is_outage and not count_serving_servers(snapshot)
-
-
-def _list_weights_to_restore(snapshot: Snapshot) -> Iterator[Candidate]:
-    healthy = [server for server in snapshot.app_servers if server.health is Health.UP]
-    weightless = [server for server in healthy if server.entries and not any(e.weight for e in server.entries)]
-    for server in weightless[:MAX_PLANNED_NODES]:
-        if (weight := server.entries[0].written_weight) != 0:
-            yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
-
-
-def _list_servers_to_add(snapshot: Snapshot) -> list[Candidate]:
-    """They come after the repairs, because a server that a load balancer lacks may have been removed on purpose."""
-    names = sorted({f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"})
-    return [Candidate("add-server", name, Need.OPTIONAL) for name in names[:MAX_PLANNED_NODES]]
-
-
-def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:
-    """A backend has no server in service, and these are out of service there, but not on every load balancer."""
-    empty = (pool for pool in group_by_backend(snapshot).values() if not any(entry.serving for _, entry in pool))
-    unused = (server for pool in empty for server, entry in pool if entry.admin is not Admin.READY)
-    usable = (server for server in unused if server.health is Health.UP and Admin.READY in server.admin_states)
-    return sorted({server.name for server in usable if not snapshot.find_hold(server.name)})
-
-
-def _list_former_primaries_first(snapshot: Snapshot) -> list[str]:
-    history = snapshot.replica_set.history
-    terms = {election.winner: election.term for election in history.elections} if history else {}
-    members = sorted(snapshot.replica_set.members, key=lambda member: -terms.get(member.address, 0))
-    return [member.name for member in members if member.electable and not member.writable]
 
 
 def _list_repairs(

@@ -17,8 +17,9 @@ from console.cluster.fault_tolerance.virtual_addresses import find_failover_stat
 from console.cluster.findings.finding import FINDING_TYPES, REQUEST_LAYERS, NextStep, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE, is_host_silent
 from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
-from console.cluster.repair.actions import DETOUR_ACTIONS, Candidate, Need, list_actions
+from console.cluster.repair.actions import DETOUR_ACTIONS, list_actions
 from console.cluster.repair.attempts import Attempts
+from console.cluster.repair.candidate import Candidate, Need
 from console.cluster.repair.corrections import describe_correction, get_evidence
 from console.cluster.repair.measured_causes import Correction, find_outside_cause, find_shortage, find_wrong_listener
 from console.cluster.repair.own_step import propose_step

@@ -37,9 +37,8 @@ def _list_returns(snapshot: Snapshot) -> Iterator[NextStep]:
         held = [name for name in names if _was_taken_out(snapshot, name)]
         ready = [name for name in held if not _is_lost(snapshot, name) and _is_out(snapshot, name)]
         if ready and any(_is_lost(snapshot, name) for name in names):
-            yield suggest_action(
-                "start" if role == "balancer" or snapshot.find_planned_stop(ready[0]) else "ready", ready[0]
-            )
+            needs_start = role == "balancer" or snapshot.find_planned_stop(ready[0])
+            yield suggest_action("start" if needs_start else "ready", ready[0])
 
 
 def _was_taken_out(snapshot: Snapshot, name: str) -> bool:

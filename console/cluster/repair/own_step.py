@@ -21,7 +21,6 @@ from console.cluster.findings.finding import (
     get_layer,
 )
 from console.cluster.findings.renamed_units import suggest_new_unit
-from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.slow_requests import SLOWDOWN_CODE
 from console.cluster.findings.steps import OPEN_LOG_VIEW, suggest_action, suggest_starting_any_node
 from console.cluster.findings.unfinished_runs import has_unfinished_run
@@ -30,7 +29,7 @@ from console.cluster.repair.corrections import describe_correction
 from console.cluster.repair.measured_causes import find_outside_cause, find_program_error, find_shortage, lacks_workers
 from console.cluster.repair.needed_return import suggest_needed_return
 from console.cluster.repair.suspects import list_suspects, name_hosts
-from console.cluster.snapshot import Finding, Health, Snapshot
+from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence
 
 REMOVING_ACTIONS = ("drain", "maint")
@@ -110,23 +109,11 @@ def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snaps
     suspects = list_suspects(finding, snapshot)
     if find_outside_cause(evidence, suspects, snapshot) or _fails_before_database(finding, suspects, snapshot):
         return False
-    if (
-        all(map(snapshot.find_app_server, suspects))
-        and _do_servers_differ(suspects, snapshot)
-        and not lacks_workers(evidence)
-    ):
+    do_others_serve = any(server.is_serving for server in snapshot.app_servers if server.name not in suspects)
+    if do_others_serve and all(map(snapshot.find_app_server, suspects)) and not lacks_workers(evidence):
         return False
     do_requests_wait = lacks_workers(evidence) or any(map(is_stalled, snapshot.app_servers))
     return do_requests_wait or not find_program_error(evidence, suspects, snapshot)
-
-
-def _do_servers_differ(suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
-    """Another one serves, or one gives no answer at all while a peer answers without a delay."""
-    servers = snapshot.app_servers
-    if any(server.is_serving for server in servers if server.name not in suspects):
-        return True
-    is_any_quick = any(server.health is Health.UP and not is_stalled(server) for server in servers)
-    return is_any_quick and any(is_timing_out(server) for server in servers if server.name in suspects)
 
 
 def _fails_before_database(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> bool:

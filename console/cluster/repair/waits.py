@@ -9,8 +9,9 @@ from datetime import timedelta
 
 from console.cluster.fault_tolerance.elections import is_electing
 from console.cluster.findings.causes import RECONNECTION_TIME
-from console.cluster.repair.actions import DETOUR_ACTIONS, Candidate, Need
+from console.cluster.repair.actions import DETOUR_ACTIONS
 from console.cluster.repair.attempts import Attempt, Attempts
+from console.cluster.repair.candidate import Candidate, Need
 from console.cluster.repair.corrections import get_evidence
 from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
 

@@ -1,0 +1,80 @@
+"""The actions that give clients another way, and leave the fault as it is."""
+
+from collections.abc import Iterator
+
+from console.cluster.fault_tolerance.redundancy import count_serving_servers
+from console.cluster.fault_tolerance.serving import find_failing_servers, group_by_backend
+from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
+from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
+from console.cluster.findings.history import ELECTION_CODE
+from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
+from console.cluster.snapshot import (
+    Admin,
+    Finding,
+    Health,
+    Severity,
+    Snapshot,
+)
+from console.cluster.text import join_names
+
+
+def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
+    """A healthy server that is not used, another load balancer, or another Primary."""
+    is_critical = finding.severity is Severity.CRITICAL
+    if is_critical and get_layer(finding) in (Layer.BALANCER, Layer.POOL, Layer.ADDRESS):
+        for name in _list_servers_ready_elsewhere(snapshot)[:MAX_PLANNED_NODES]:
+            yield Candidate("ready", name, Need.OPTIONAL)
+    for shared in list_virtual_addresses(snapshot) if is_critical else ():
+        if tuple(shared.holders) == suspects and len(suspects) == 1:
+            [name] = suspects
+            others = join_names((host.node for host in shared.list_candidates(name)), "or")
+            outlook = f"repair {name}, and start it"
+            yield Candidate("move-address", name, Need.OPTIONAL, remark=f" to {others}", outlook=outlook)
+    primary = snapshot.replica_set.primary
+    if primary and is_critical and finding.code == ELECTION_CODE:
+        for name in _list_former_primaries_first(snapshot):
+            outlook = "add all members to the servers' connection string"
+            yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
+    has_candidate = any(member.electable and not member.backup_lock for member in snapshot.replica_set.members)
+    if not (primary or has_candidate) and get_layer(finding) in DATABASE_LAYERS:
+        for member in (member for member in snapshot.replica_set.members if member.backup_lock and member.priority):
+            yield Candidate("release-backup-lock", member.name, Need.OPTIONAL, remark=" after the backup")
+    if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
+        yield from _list_weights_to_restore(snapshot)
+
+
+def _lacks_server(finding: Finding, snapshot: Snapshot) -> bool:
+    is_outage = finding.severity is Severity.CRITICAL and get_layer(finding) in REQUEST_LAYERS
+    return is_outage and not count_serving_servers(snapshot)
+
+
+def _list_weights_to_restore(snapshot: Snapshot) -> Iterator[Candidate]:
+    healthy = [server for server in snapshot.app_servers if server.health is Health.UP]
+    weightless = [server for server in healthy if server.entries and not any(e.weight for e in server.entries)]
+    for server in weightless[:MAX_PLANNED_NODES]:
+        if (weight := server.entries[0].written_weight) != 0:
+            yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
+
+
+def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]:
+    """They come after the repairs, because a server that a load balancer lacks may have been removed on purpose."""
+    is_fault_shared = any(len(find_failing_servers(pool)) > 1 for pool in group_by_backend(snapshot).values())
+    if is_fault_shared or not _lacks_server(finding, snapshot):
+        return []
+    names = sorted({f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"})
+    return [Candidate("add-server", name, Need.OPTIONAL) for name in names[:MAX_PLANNED_NODES]]
+
+
+def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:
+    """A backend has no server in service, and these are out of service there, but not on every load balancer."""
+    empty = (pool for pool in group_by_backend(snapshot).values() if not any(entry.serving for _, entry in pool))
+    unused = (server for pool in empty for server, entry in pool if entry.admin is not Admin.READY)
+    usable = (server for server in unused if server.health is Health.UP and Admin.READY in server.admin_states)
+    return sorted({server.name for server in usable if not snapshot.find_hold(server.name)})
+
+
+def _list_former_primaries_first(snapshot: Snapshot) -> list[str]:
+    history = snapshot.replica_set.history
+    terms = {election.winner: election.term for election in history.elections} if history else {}
+    members = sorted(snapshot.replica_set.members, key=lambda member: -terms.get(member.address, 0))
+    return [member.name for member in members if member.electable and not member.writable]
