@@ -26,6 +26,10 @@ def test_the_election_decides(changes: dict[str, dict[str, object]], can_lose: i
     for name, host, priority in (("lb1", HOLDER, 100), ("lb2", STANDBY, 99), ("lb3", STANDBY, 98)):
         router = replace(replace(ROUTER, priority=priority, check_weights=(-20,)), **changes.get(name, {}))
         balancers.append(replace(CALM.balancers[0], name=name, failover=replace(host, node=name, routers=(router,))))
-    snapshot = replace(CALM, balancers=tuple(balancers))
+    servers = (
+        replace(s, entries=(*s.entries, *(replace(e, balancer="lb3") for e in s.entries if e.balancer == "lb1")))
+        for s in CALM.app_servers
+    )
+    snapshot = replace(CALM, balancers=tuple(balancers), app_servers=tuple(servers))
     assert measure_fault_tolerance(snapshot).balancers == can_lose
     assert assess_balancer_downtime(snapshot, balancers[2].failover).grade is grade
