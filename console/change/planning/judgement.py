@@ -89,11 +89,13 @@ def judge_operations(
         impact = find_worst_impact([plan.impact, *own_impacts, *impacts])
         has_worsened = any(fresh.is_worse_than(plan.impact) for fresh in own_impacts)
     owners = (new.overridden_hold_owner for new in (*equivalents, own) if new)
+    # The impact of a stop names its effects. Those of a return, such as an election, are only in its notes.
+    notes = (note for each in equivalents if not each.effect.takes_out_of_service for note in each.notes)
     judged = replace(
         plan,
         checks=tuple(merge_checks((), checks)),
         impact=impact,
-        notes=tuple(dict.fromkeys(note for each in equivalents for note in each.notes)) if is_rollback else plan.notes,
+        notes=tuple(dict.fromkeys(notes)) if is_rollback else plan.notes,
         overridden_hold_owner=next(filter(None, owners), ""),
         hold=_choose_hold(plan, own, equivalents, states[-1], is_rollback=is_rollback),
     )
