@@ -311,6 +311,11 @@ CASES = {
         [Act("stop", "lb2"), Fault("console link", "lb1"), Wait(12), Act("start", "lb2")],
         "done: Start lb2",
     ),
+    "a restart has ended a hang, and a peer gives errors": (
+        Site(admin_servers=("app1",)),
+        [Fault("hang", "app1"), Fault("errors", "app2"), Wait(12), FollowCard(2)],
+        "run drain app2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -19,6 +19,7 @@ from console.change.planning.planner import make_plan
 from console.change.repair.search import RepairSearch
 from console.change.review.required_confirmation import find_required_confirmation
 from console.change.sharing.checks import add_team_checks
+from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts
 from console.cluster.repair.order import add_repairs
 from console.cluster.snapshot import Health, Snapshot
@@ -86,6 +87,7 @@ class RepairAdvisor:
         self._read_nodes: set[str] = set()
         self._unhealthy_at: dict[str, datetime] = {}
         """By server or member."""
+        self._hung_servers: set[str] = set()
 
     def note_run(self, run: str, plan: Plan, outcome: Outcome, *, has_service_exited: bool) -> None:
         """A run of this console has ended."""
@@ -140,6 +142,7 @@ class RepairAdvisor:
             self.repairs = ()
             return
         self._unhealthy_at |= dict.fromkeys(_list_unhealthy_nodes(snapshot), now)
+        self._hung_servers.update(server.name for server in snapshot.app_servers if is_timing_out(server))
         age_s = (now - self._changed_at).total_seconds()
         answers = tuple(i for i in snapshot.inspections if (i.age_s or 0.0) <= age_s + Question.max_age_s)
         states = snapshot.nodes, snapshot.lease, snapshot.availability.requests.state, self._monitor.activity
@@ -174,6 +177,7 @@ class RepairAdvisor:
             self._fault_at = now
         elif now - self._fault_at > MIN_HEALTHY_TIME:
             self._healthy_at = now
+            self._hung_servers.clear()
             self._noticed_at = {}
         self._fault_keys = keys
         self._noticed_at = {subject: now for _, subject in keys} | self._noticed_at
@@ -224,7 +228,12 @@ class RepairAdvisor:
         new = {subject for subject, age in ages if age < (SETTLING_TIME if subject in awaited else SEARCH_INTERVAL)}
         running = self._monitor.activity or (snapshot.lease.activity if snapshot.lease else None)
         return Attempts(
-            recent, self._describe_running_change(snapshot), recovered, new, running.target if running else ""
+            recent,
+            self._describe_running_change(snapshot),
+            recovered,
+            new,
+            running_target=running.target if running else "",
+            hung_servers=self._hung_servers,
         )
 
     def _describe_running_change(self, snapshot: Snapshot) -> str:

@@ -73,7 +73,7 @@ def list_actions(
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
     candidates += list_servers_to_add(finding, snapshot)
-    if _has_restart_helped(snapshot, attempts):  # it takes the server out too, so a drain would only add two steps
+    if _has_restart_helped(suspects, snapshot, attempts):  # it takes the server out too, so no drain is needed
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone
         candidates.sort(key=lambda candidate: candidate.action == "step-down")
@@ -138,7 +138,7 @@ def _list_for_server(
     is_shared = len(suspects) > 1
     if not is_shared and _gets_clients_while_unhealthy(server):
         yield _make_detour("maint", name)
-    has_helped = _has_restart_helped(snapshot, attempts)
+    has_helped = _has_restart_helped(suspects, snapshot, attempts)
     outlook = f"put {name} back into service" if is_out_of_service(server) else ""
     evidence = get_evidence(finding, snapshot)
     if not find_outside_cause(evidence, suspects, snapshot):
@@ -201,9 +201,11 @@ def _fails_clients(server: AppServer) -> bool:
     return is_faulty_for_balancers(server) or (is_unchecked and server.health is Health.DOWN)
 
 
-def _has_restart_helped(snapshot: Snapshot, attempts: Attempts) -> bool:
+def _has_restart_helped(suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts) -> bool:
     """A server that was restarted without being drained first now answers its clients."""
     names = set(attempts.list_targets("restart")) - set(attempts.list_targets("ready"))
+    if not any(is_stalled(server) for server in snapshot.app_servers if server.name in suspects):
+        names -= set(attempts.hung_servers)  # the end of a hang says nothing about errors
     return any(server.is_serving for server in filter(None, map(snapshot.find_app_server, names)))
 
 

@@ -45,10 +45,14 @@ class Attempts:
         running_change: str = "",
         recovered_nodes: Collection[str] = (),
         new_subjects: Collection[str] = (),
+        *,
         running_target: str = "",
+        hung_servers: Collection[str] = (),
     ) -> None:
         self.running_change = running_change
         self.running_target = running_target
+        self.hung_servers = hung_servers
+        """Those that gave no answer at some time during these faults."""
         self.recovered_nodes = recovered_nodes
         """The servers and members that have just become healthy again, for example after work on their hosts."""
         self.new_subjects = new_subjects
