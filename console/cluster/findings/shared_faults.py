@@ -24,7 +24,7 @@ MAX_ROUND_DURATION = timedelta(seconds=60)
 MAX_TURN_DURATION = timedelta(seconds=30)
 """A server that is the only one to fail for longer has a fault of its own."""
 MIN_RECOVERY_DURATION = timedelta(seconds=3)
-"""A server can be without a finding for a moment while one finding replaces another."""
+"""A shorter success ends no fault: a server can be without a finding while one finding replaces another."""
 MAX_QUIET_TIME = timedelta(seconds=15)
 """After this time without any symptom, the next one belongs to a new fault."""
 MAX_LISTED_NAMES = 4

@@ -3,13 +3,12 @@
 from datetime import datetime, timedelta
 from typing import Literal, NamedTuple
 
+from console.cluster.findings.recurrence import GRACE_PERIOD_AFTER_CHANGE
 from console.cluster.incidents.incident import CauseLayer, Incident
 from console.cluster.incidents.naming import describe_election, join_node_names
 from console.cluster.snapshot import Health
 from console.values.outcome import Outcome
 
-MAX_EFFECT_DELAY = timedelta(seconds=15)
-"""Clients are served this soon after a repair: drivers reconnect, and a load balancer needs two or three checks."""
 MAX_READ_DELAY = timedelta(seconds=5)
 """The console may see a repair this much later than clients do."""
 
@@ -34,7 +33,7 @@ def find_ending(incident: Incident) -> Ending | None:
         gap.started_at - MAX_READ_DELAY <= end <= gap.ended_at + MAX_READ_DELAY for gap in incident.unobserved_periods
     ):
         return Ending(text="unknown: its end was not observed")
-    earliest = max(start, end - MAX_EFFECT_DELAY)
+    earliest = max(start, end - GRACE_PERIOD_AFTER_CHANGE)
     ending, names = _find_event(incident, earliest, end + MAX_READ_DELAY)
     for action in reversed(incident.actions):
         if incident.started_at < action.at <= end and action.outcome not in (Outcome.FAILED, Outcome.REFUSED):

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
+from console.cluster.findings.shared_faults import MIN_RECOVERY_DURATION
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
 from console.cluster.service.comparison import MIN_SYMPTOM_SHARE
 from console.cluster.service.meter import RATE_WINDOW_S
@@ -14,8 +15,6 @@ from console.cluster.service.skipped_servers import is_skipped_while_down
 from console.cluster.snapshot import Health, Snapshot, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 
-MIN_RECOVERY_DURATION = timedelta(seconds=3)
-"""A shorter success does not end an interruption."""
 DETECTION_DELAY = timedelta(seconds=10)
 """The answer of a snapshot changes up to this long after the first evidence."""
 MAX_UNOBSERVED_TIME_S = 30.0

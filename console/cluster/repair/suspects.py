@@ -3,6 +3,7 @@
 from console.cluster.fault_tolerance.balancer_clients import is_standby
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
+from console.cluster.findings.shared_faults import MAX_LISTED_NAMES
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.steps import find_working_balancer
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Member, ProbeFailure, ServiceState, Snapshot
@@ -10,8 +11,6 @@ from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.outcomes import add_up
 from console.cluster.text import join_names, pluralize
 from console.values.reason import ReasonCode, classify
-
-MAX_NAMED_HOSTS = 4
 
 
 def list_suspects(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
@@ -70,7 +69,7 @@ def list_silent_roles(name: str, snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def name_hosts(names: tuple[str, ...]) -> str:
-    if len(names) <= MAX_NAMED_HOSTS:
+    if len(names) <= MAX_LISTED_NAMES:
         return join_names(names)
     return f"{names[0]} and {pluralize(len(names) - 1, 'other node')}"
 
