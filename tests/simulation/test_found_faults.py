@@ -316,6 +316,19 @@ CASES = {
         [Fault("hang", "app1"), Fault("errors", "app2"), Wait(12), FollowCard(2)],
         "run drain app2",
     ),
+    "the addition of a server that the holder has in maintenance": (
+        Site(),
+        [
+            Act("maint", "app1"),
+            Fault("console link", "lb1", 40),
+            Wait(6),
+            Act("remove-server", "app1"),
+            Wait(40),
+            Act("add-server", "app1"),
+            Act("ready", "app1"),
+        ],
+        "run `ready app1` first",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

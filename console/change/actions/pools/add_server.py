@@ -140,6 +140,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Add {target} to the backends",
         checks=(
             _check_missing(server, entries),
+            *_check_existing_entries(server, entries),
             *_check_name(snapshot, server, entries),
             *(check_equal_settings(snapshot, model, entries) if model else ()),
             check_health(snapshot, server),
@@ -157,6 +158,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     )
     locations = [entry.location for entry in entries]
     return persist.add_write_step(plan, snapshot, locations, parameters, partial(format_server_line, snapshot, entries))
+
+
+def _check_existing_entries(server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
+    """This run would leave the server out of service where it is already listed."""
+    closed = {entry.balancer for entry in server.known_pool_entries if entry.admin is not Admin.READY}
+    if entries and closed:
+        name = f"load balancers on which {server.name} is out of service"
+        fix = f"run `ready {server.name}` first"
+        yield Check(name=name, ok=False, actual=join_names(closed), expected="none", fix=fix)
 
 
 def list_backends_without_server(
