@@ -68,6 +68,8 @@ class TextBlock(Widget):
         if lines != self._lines:
             same_height = self._fixed_height or _count_rows(lines) == _count_rows(self._lines)
             self._lines = lines
+            if not same_height:
+                self._box_model_cache.clear()  # `refresh` keeps the old height if a layout is already requested
             self.refresh(layout=not same_height)
 
     def redraw_text(self) -> None:
