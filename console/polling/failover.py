@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from functools import partial
+from typing import Protocol, runtime_checkable
 
 from console.cluster.snapshot.failover import FailoverStatus
 from console.polling.attention import ActivityTracker
@@ -11,6 +12,13 @@ from console.ports.protocols import FailoverPort
 
 ACTIVE_AND_IDLE_INTERVAL_FACTORS = 2.0, 5.0
 """Times the interval of the load balancers, after a change and without one: each read is a command on the host."""
+
+
+@runtime_checkable
+class _NoticesChanges(Protocol):
+    @property
+    def is_unchanged(self) -> bool:
+        """Whether the plugin knows that a thorough read would find nothing new."""
 
 
 class FailoverSources:
@@ -44,6 +52,8 @@ class FailoverSources:
         return self.sources
 
     async def _read(self, node: str) -> FailoverStatus:
-        thorough = node in self._requested or self.is_needed_by_plan
+        port = self._ports[node]
+        is_unchanged = isinstance(port, _NoticesChanges) and port.is_unchanged
+        thorough = node in self._requested or (self.is_needed_by_plan and not is_unchanged)
         self._requested.discard(node)
-        return await self._ports[node].look(thorough=thorough)
+        return await port.look(thorough=thorough)

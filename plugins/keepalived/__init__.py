@@ -18,13 +18,13 @@ from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
 
 from .configuration_check import list_test_commands, verify_configuration
 from .data_file import FORMER_LINE_PATTERN, NON_SECRET_LINE_PATTERN, parse_addresses, parse_routers
+from .log_watch import LogWatch
 
 CACHE_TTL_S = 60.0
 FAULT_STATE_CACHE_TTL_S = 10.0
 """How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
 QUIET_CACHE_TTL_S = 900.0
-"""While the journal shows that keepalived has logged nothing new. It logs each change of a state, check or priority."""
-DUMP_MESSAGE = "Printing VRRP data"
+"""While keepalived has logged no change."""
 UNIT_PROPERTIES = ("LoadState", "ActiveState", "UnitFileState", "MainPID", "ExecStart", "BindsTo")
 LIST_LISTENERS_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin"; exec ss -ltn'
 READ_SUDO_NOTE = (
@@ -63,9 +63,8 @@ class Keepalived:
             "start": ("systemctl", "enable", "--now", settings.unit),
         }
         self._cached: tuple[object, float, api.FailoverStatus] | None = None
-        """The state of unit and addresses, until when the view is valid for it, and the view."""
-        self._logged = ("", 0.0)
-        """Its last message before the routers were read, and until when that keeps them valid."""
+        """The state of unit and addresses, when the view was read for it, and the view."""
+        self._log = LogWatch(self._commands, settings.unit)
         self._allowed_until_s = 0.0
         self._line_pattern = NON_SECRET_LINE_PATTERN
 
@@ -85,36 +84,30 @@ class Keepalived:
                 held_addresses=tuple(address for address in self._addresses if address in present),
             )
             key = (view, properties.get("MainPID"))
-            if thorough or not self._cached or self._cached[0] != key or await self._has_expired(*self._cached):
+            if self._cached:  # a command that looks only once has no use for the log
+                self._log.start()
+            if thorough or not self._cached or self._cached[0] != key or self._has_expired(*self._cached):
+                self._log.note_read()
+                self._cached = None  # the read may be cancelled
                 view = await self._add_details(view, properties)
-                ttl_s = FAULT_STATE_CACHE_TTL_S if _is_faulty(view) else CACHE_TTL_S
-                self._cached = key, time.monotonic() + ttl_s, view
+                self._cached = key, time.monotonic(), view
         except ReadError as problem:
             self._cached = None
             return replace(view, reason=str(problem))
         return self._cached[2]
 
-    async def _has_expired(self, key: object, due_s: float, view: api.FailoverStatus) -> bool:
-        """A look at the journal needs no sudo, and can keep the routers valid."""
-        now_s = time.monotonic()
-        if now_s <= due_s:
-            return False
-        message = await self._read_last_message() if view.routers and not _is_faulty(view) else ""
-        if message and message == self._logged[0] and now_s < self._logged[1]:
-            self._cached = key, now_s + CACHE_TTL_S, view
-            return False
-        self._logged = message, now_s + QUIET_CACHE_TTL_S
-        return True
+    @property
+    def is_unchanged(self) -> bool:
+        return self._log.is_quiet
 
-    async def _read_last_message(self) -> str:
-        """Empty if it is unknown. The lines about the console's own reads prove that keepalived logs to the journal."""
-        options = ["--lines=100", "--output=short-monotonic", "--quiet", "--no-pager"]
-        unit = f"{self._settings.unit.removesuffix('.service')}.service"
-        with suppress(ReadError):
-            log = await self._commands.read(["journalctl", f"_SYSTEMD_UNIT={unit}", *options])
-            if DUMP_MESSAGE in log:
-                return next((line for line in reversed(log.splitlines()) if ": Printing " not in line), DUMP_MESSAGE)
-        return ""
+    def _has_expired(self, key: object, read_s: float, view: api.FailoverStatus) -> bool:
+        age_s = time.monotonic() - read_s
+        if view.routers and not view.forbidden and self._log.is_quiet:
+            return age_s > QUIET_CACHE_TTL_S
+        return age_s > (FAULT_STATE_CACHE_TTL_S if _is_faulty(view) else CACHE_TTL_S)
+
+    async def close(self) -> None:
+        await self._log.close()
 
     async def list_listeners(self, port: int) -> tuple[str, ...] | None:
         try:

@@ -156,6 +156,9 @@ class _Shell:
     async def send_change(self, command: HostCommand) -> Completed:
         return await (await self._get_hosts()).get_reader(self._host).send_change(command)
 
+    async def follow(self, command: HostCommand, take_line: Callable[[str], None]) -> None:
+        await (await self._get_hosts()).get_reader(self._host).follow(command, take_line)
+
     async def start(self, command: HostCommand) -> "SSHProgram":
         hosts = await self._get_hosts()
         argv, setup = await hosts.sudo.prepare(self._host, command)

@@ -11,7 +11,7 @@ while that read is on its way gets a second one.
 
 import asyncio
 import time
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 
 from msgspec.structs import replace
@@ -73,6 +73,11 @@ class HostReader:
             return await self._sudo.run(self._connection.spec, command, self._connection)
         finally:
             self._answers = {key: answer for key, answer in self._answers.items() if answer.command.depends_on}
+
+    async def follow(self, command: HostCommand, take_line: Callable[[str], None]) -> None:
+        if not await self._avoid_failed_login(command):
+            argv, setup = await self._sudo.prepare(self._connection.spec, command)
+            await self.session.follow(argv, setup, command.timeout_s, take_line)
 
     async def ask_sudo(self, options: Sequence[str], max_age_s: float, depends_on: str = "") -> Completed:
         return await self._read(make_sudo_question(options, max_age_s, depends_on))

@@ -2,11 +2,13 @@
 #
 # A request is one line: the ID, the limit of each output, the time limit, and in hex the input and each argument.
 # The answers have the form that read_session.sh describes. A read inherits no file descriptor of the session.
+# If a request begins with `follow`, each line of its output is sent at once, as `ID 4 BASE64`.
 use strict;
 use Fcntl qw(F_SETFL O_NONBLOCK);
 use POSIX ();
 
 my $CHUNK_BYTES = 65536;
+my $MAX_FOLLOWED_LINE_BYTES = 1000;
 my $TICK_S = 1 / POSIX::sysconf(POSIX::_SC_CLK_TCK());
 my $KILL_GRACE_PERIOD_S = 5;
 my $LAST_WAIT_S = 15;    # after the end of the session; a sudo that is cut off may count a failed login
@@ -49,7 +51,9 @@ sub become_command {
 }
 
 sub start_read {
-    my ($id, $limit_bytes, $timeout_s, @words) = split / /, shift, -1;
+    my ($request) = @_;
+    my $is_followed = $request =~ s/\Afollow //;
+    my ($id, $limit_bytes, $timeout_s, @words) = split / /, $request, -1;
     my ($input, @argv) = map { pack 'H*', $_ } @words;
     my $read = { id => $id, limit_bytes => $limit_bytes, input => $input, due_s => now() + $timeout_s + $TICK_S };
     my @child_ends;
@@ -64,6 +68,7 @@ sub start_read {
     become_command(\@child_ends, $timeout_s, @argv) if !$pid;
     fcntl $read->{writer}, F_SETFL, O_NONBLOCK;
     $read->{pid} = $pid;
+    $read->{is_followed} = $is_followed;
     $read_by_id{$id} = $read;
 }
 
@@ -73,6 +78,8 @@ sub take_requests {
     return if $is_open;
     my $last_s = now() + $LAST_WAIT_S;
     $_->{due_s} = $last_s for grep { $_->{due_s} > $last_s } values %read_by_id;
+    # This user cannot signal a command of root, but journalctl ends when its output is closed.
+    $_->{readers} = {} for grep { $_->{is_followed} } values %read_by_id;
 }
 
 # Of a long output, the end is kept.
@@ -87,6 +94,9 @@ sub transfer {
         my $output = \$read->{outputs}{$number};
         sysread $read->{readers}{$number}, $$output, $CHUNK_BYTES, length $$output or delete $read->{readers}{$number};
         $$output = substr $$output, -$read->{limit_bytes} if length $$output > $read->{limit_bytes};
+    }
+    while ($read->{is_followed} && $read->{outputs}{1} =~ s/\A(.{0,$MAX_FOLLOWED_LINE_BYTES}+).*\n//) {
+        print "$read->{id} 4 " . encode_base64("$1\n") . "\n";
     }
 }
 

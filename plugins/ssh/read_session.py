@@ -4,6 +4,7 @@
 2. The session gives way when sshd refuses another one, because a change must not wait behind reads for ever.
 3. While the session cannot be used, as with a forced command, each read is a command of its own.
 4. With Perl, a read starts one process. Without it, shell functions do the same work with about ten.
+5. With Perl, a read can also follow a log. That never keeps the session open.
 """
 
 import asyncio
@@ -13,7 +14,7 @@ import re
 import secrets
 import shlex
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from math import inf
 
@@ -39,8 +40,9 @@ READY_PREFIX = base64.b64encode(b"ready") + b" "
 MAX_START_WAIT_S = 3.0
 """A forced command may hold back all output until its command has ended."""
 RETRY_AFTER_REFUSAL_S = 60.0
-LINE_PATTERN = re.compile(rb"([0-9a-f]{16}) ([123]) (:?)(\S+)")
+LINE_PATTERN = re.compile(rb"([0-9a-f]{16}) ([1234]) (:?)(\S+)")
 STATUS_NUMBER = b"3"
+FOLLOWED_LINE_NUMBER = b"4"
 MAX_ENDING_BYTES = 32
 """More than the ID at the end of an output, and the count of its parts."""
 
@@ -101,6 +103,24 @@ class _Read:
         return output.decode(errors="replace")
 
 
+class _FollowedRead(_Read):
+    """A read whose lines arrive while it runs."""
+
+    def __init__(self, take_line: Callable[[str], None]) -> None:
+        super().__init__()
+        self._take_line = take_line
+
+    def format_perl_request(self, argv: Sequence[str], stdin: bytes, timeout_s: float) -> bytes:
+        return b"follow " + super().format_perl_request(argv, stdin, timeout_s)
+
+    def add_line(self, output_number: bytes, value: bytes, *, is_last: bool) -> None:
+        if output_number == FOLLOWED_LINE_NUMBER:
+            with suppress(binascii.Error):
+                self._take_line(base64.b64decode(value).decode(errors="replace").removesuffix("\n"))
+                return
+        self.ended.set()
+
+
 class _RemoteShell:
     """One running shell, and its unanswered reads."""
 
@@ -129,9 +149,19 @@ class _RemoteShell:
             if self.is_ending:
                 self.end_when_idle()
 
+    async def follow(self, read: _FollowedRead, argv: Sequence[str], stdin: bytes, timeout_s: float) -> None:
+        if not self._has_perl or self.is_ending:
+            return
+        self._reads[read.id] = read
+        try:
+            self._send_soon(read.format_perl_request(argv, stdin, timeout_s))
+            await read.ended.wait()
+        finally:
+            del self._reads[read.id]
+
     def end_when_idle(self) -> None:
         self.is_ending = True
-        if not self._reads:
+        if all(isinstance(read, _FollowedRead) for read in self._reads.values()):
             self._program.close()
 
     async def receive(self) -> None:
@@ -193,6 +223,14 @@ class ReadSession:
             result = await shell.run(argv, stdin, timeout_s)
         self._connection.reject_killed(argv[0], result, sent_s, timeout_s)
         return result
+
+    async def follow(
+        self, argv: Sequence[str], stdin: bytes, timeout_s: float, take_line: Callable[[str], None]
+    ) -> None:
+        """Rule 5. It returns when the command or the session ends, and at once without Perl. Raises ShellError."""
+        await self.open()
+        if self._shell:
+            await self._shell.follow(_FollowedRead(take_line), argv, stdin, timeout_s)
 
     async def open(self) -> None:
         """Wait for the connection, and a short time for the shell. Raises ShellError."""

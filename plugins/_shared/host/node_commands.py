@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from copy import copy
 from pathlib import Path
-from typing import Self
+from typing import Protocol, Self, runtime_checkable
 
 from msgspec.structs import replace
 
@@ -37,6 +37,14 @@ from plugins._shared.host.sudo import SudoCommand
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds for the host to answer after the deadline of the command."""
 NEW_GROUP_NOTE = "Restart consoles that are open: a new group applies from the next login."
+
+
+@runtime_checkable
+class FollowsOutput(Protocol):
+    """A shell that can follow a log without occupying a session that a change may need."""
+
+    async def follow(self, command: HostCommand, take_line: Callable[[str], None]) -> None:
+        """Pass on each line of a command that changes nothing. It may return at any time. Raises ShellError."""
 
 
 class CommandRunner:

@@ -1,9 +1,10 @@
 """The plugin's scripts in a real shell, on a file that keepalived 2.2.7 has written; systemctl and ip are replaced."""
 
+import asyncio
 import os
 import shutil
 import socket
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import pytest
@@ -92,20 +93,46 @@ async def test_the_password_stays_on_the_host(tmp_path: Path, password: str) -> 
     assert [text for text in (password, "Password", "secret") if text in host.output] == []
 
 
-@pytest.mark.parametrize(("own_line", "signal_count"), [("[2] Keepalived_vrrp[7]: Printing VRRP data", 2), ("", 4)])
-async def test_a_quiet_journal_saves_signals_and_hides_no_fault(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, own_line: str, signal_count: int
+class LoggingHost(Host):
+    """Its log has the lines that a test gives to `log`."""
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder)
+        self.is_followed = asyncio.Event()
+        self.is_disconnected = asyncio.Event()
+        self.write("journalctl", "#!/bin/sh\necho Started")
+
+    async def follow(self, command: api.HostCommand, take_line: Callable[[str], None]) -> None:
+        self.log = take_line
+        self.is_followed.set()
+        await self.is_disconnected.wait()
+
+
+@pytest.mark.parametrize("event", ["a message", "a lost session", "no message about a read"])
+async def test_a_quiet_log_saves_signals_and_hides_no_fault(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, event: str
 ) -> None:
-    monkeypatch.setattr("plugins.keepalived.CACHE_TTL_S", 0.0)
-    plugin = (host := Host(tmp_path)).make_plugin()
-    host.write("source", DATA.replace("quorum = false", "quorum = true").replace("State = FAULT", "State = BACKUP"))
-    host.write("journalctl", f"#!/bin/sh\necho '[1] Entering BACKUP STATE\n{own_line}'")
-    for _ in range(4):
-        assert (await plugin.look()).can_hold_address("192.0.2.100")
-    assert len((tmp_path / "signals").read_text()) == signal_count
+    monkeypatch.setattr("plugins.keepalived.FAULT_STATE_CACHE_TTL_S", 0.0)
+    plugin = (host := LoggingHost(tmp_path)).make_plugin()
+    await plugin.look()
+    await plugin.look()
+    await host.is_followed.wait()
+    host.log("Printing VRRP data")
+    assert not plugin.is_unchanged  # a change could lie between the read and the first line
+    await plugin.look()
+    host.log("Printing VRRP data")
+    host.write("signals", "")
+    assert (await plugin.look()).can_hold_address("192.0.2.100")
+    assert (tmp_path / "signals").read_text() == ""
+    if event == "a message":
+        host.log("(front) Entering FAULT STATE")
+    elif event == "a lost session":
+        host.is_disconnected.set()
+    else:
+        await plugin.look(thorough=True)
     host.write("source", DATA.replace("State = BACKUP", "State = FAULT"))
-    host.write("journalctl", f"#!/bin/sh\necho '{own_line}\n[3] Entering FAULT STATE'")
     assert not (await plugin.look()).can_hold_address("192.0.2.100")
+    await plugin.close()
 
 
 async def test_only_a_thorough_read_sends_another_signal(tmp_path: Path) -> None:

@@ -220,3 +220,19 @@ async def test_without_a_free_session_the_error_names_the_setting(network: Netwo
 async def test_a_forced_command_still_gives_the_facts(network: Network, forced_command: str) -> None:
     with open_host(network, forced_command=forced_command) as host:
         assert await host.read_fact(CpuCount()) == await host.read_fact(CpuCount()) > 0
+
+
+async def test_a_followed_log_arrives_line_by_line_and_gives_way_to_a_change(network: Network) -> None:
+    log = network.folder / "log"
+    log.write_text("one\n")
+    lines: list[str] = []
+    with open_host(network, "MaxSessions 1") as host:
+        command = HostCommand(argv=("tail", "-f", str(log)), timeout_s=3600)
+
+        async def write_and_change() -> None:
+            assert await wait_until(lambda: lines == ["one"], 30)
+            await host.read(["sh", "-c", 'printf "\\n%s\\n" "$0" >>"$1"', "x" * 5000, str(log)])
+            assert await wait_until(lambda: lines == ["one", "", "x" * 1000], 30)
+            await host.change(["true"])
+
+        await run_together(host.shell.follow(command, lines.append), write_and_change())
