@@ -28,6 +28,7 @@ from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 from console.cluster.verdict.next_step import list_faults
 from console.config.clusterfile import ClusterFile
 from console.monitor import Advisor, Monitor
+from console.presentation.equal_warnings import merge_equal_warnings
 from console.presentation.status_json import availability_to_json, change_to_json, finding_to_json, status_to_json
 from console.system.tasks import TaskOwner
 from console.system.waiting import wait_until
@@ -95,7 +96,8 @@ def check(as_json: bool) -> None:
         documents = [finding_to_json(finding, snapshot) for finding in findings]
         echo_json({"cluster": snapshot.cluster, **availability_to_json(snapshot), "findings": documents})
     else:
-        print_findings(findings, snapshot)
+        # A script may look for the line of each node.
+        print_findings(merge_equal_warnings(findings) if sys.stdout.isatty() else findings, snapshot)
         print_service_status(snapshot)
     if has_critical_fault(snapshot, findings):
         raise click.exceptions.Exit(3)

@@ -12,6 +12,7 @@ from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.text import pluralize
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import describe_step, list_causes, present_repair
+from console.presentation.equal_warnings import merge_equal_warnings
 from console.presentation.evidence import present_evidence
 from console.presentation.rows import Row as Fact
 from console.presentation.rows import Status, StatusLevel
@@ -82,7 +83,7 @@ class FindingsScreen(ListView[Finding]):
     def _show(self, snapshot: Snapshot) -> None:
         if self.is_current:
             self._feed.request_database_access()
-        unmet = check_requirements(snapshot)
+        unmet = merge_equal_warnings(check_requirements(snapshot))
         # Not by message: its numbers change, and the cursor must stay on the finding.
         groups = groupby((*snapshot.findings, *unmet), lambda item: f"{item.code} {item.severity} {item.subject}")
         self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
