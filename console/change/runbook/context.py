@@ -9,6 +9,7 @@ from console.change.journal import Journal, events
 from console.change.model.plan import PlanError
 from console.change.runbook.certificates import TLS_SELECTORS, check_tls_end, get_served_fingerprint
 from console.change.runbook.cluster_state import capture_state, list_stale_nodes
+from console.change.runbook.downtime import has_consent
 from console.change.runbook.error import RunStopped
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
@@ -40,7 +41,18 @@ class RunbookContext(Immutable):
     async def read_cluster(self, *questions: Question) -> Snapshot:
         """Read the cluster, and again while answers are old: on a busy machine, a read can take that long."""
         await self.session.poller.inspect(*questions)
-        snapshot = await self.session.refresh()
+        return await self._replace_old_answers(await self.session.refresh())
+
+    async def read_states(self) -> Snapshot:
+        """For a caller that needs only the states of servers, members and load balancers.
+
+        In a planned downtime, clients wait for each read. So hosts, files and probes are then left out.
+        """
+        if has_consent(self.progress) and not self.progress.runbook.expects_reboots:
+            return await self._replace_old_answers(await self.session.refresh_nodes())
+        return await self.read_cluster()
+
+    async def _replace_old_answers(self, snapshot: Snapshot) -> Snapshot:
         for _ in range(MAX_REPEATED_READS):
             if not list_stale_nodes(snapshot):
                 break
@@ -59,7 +71,7 @@ class RunbookContext(Immutable):
         if key not in self.progress.targets and selector in TLS_SELECTORS:
             await self._select_tls_targets(key, selector, only)
         elif key not in self.progress.targets:
-            snapshot = await self.session.refresh()
+            snapshot = await (self.read_states() if selector == "each app server" else self.session.refresh())
             targets = select_nodes(snapshot, selector, only, also)
             nodes = list_nodes_by_machine(snapshot, selector, targets)
             await self.record(events.TargetsChosen(stage=key, targets=targets, nodes=nodes or None))

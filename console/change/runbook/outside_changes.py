@@ -13,6 +13,7 @@ from console.change.runbook.progress import read_change_records
 from console.change.runbook.rollback import explain_reverted_change, list_newest_changes
 from console.change.sharing.sharing import RunTakenOver
 from console.cluster.snapshot import Admin
+from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import list_service_nodes
 from console.cluster.text import clean
 from console.system.tasks import TaskOwner
@@ -53,7 +54,9 @@ class OutsideChangeWatcher:
 
     async def read_conflicts(self) -> tuple[str, ...]:
         """The changes to the nodes that this run keeps out of service, on fresh data."""
-        await self._context.session.refresh(*(plan.target for plan in self._holding_plans))
+        # The load balancers prove a maintenance, so its service and files are read only after work on that server.
+        plans = (p for p in self._holding_plans if p.effect is not Effect.MAINT or p.target in self._own_nodes)
+        await self._context.session.refresh(*(plan.target for plan in plans))
         await restore_servers(self._context)
         await self._report()
         nodes = {plan.target for plan in self._holding_plans}

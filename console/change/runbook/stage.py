@@ -66,7 +66,7 @@ class StageRunner:
         stage = task.stage
         progress = self._progress
         await self._inspect(task, stage.unless)
-        snapshot, postponed = await self._compare(task) if stage.action else (await self._context.read_cluster(), ())
+        snapshot, postponed = await self._compare(task) if stage.action else (await self._read_before(task), ())
         compares = (bool(stage.action) and not postponed) or not progress.last_cluster_state
         reached = events.StageReached(
             stage=task.key, title=task.title, is_compared=compares, cluster_state=capture_state(snapshot)
@@ -107,6 +107,10 @@ class StageRunner:
         await self._context.record_stage_end(task, "done", message, changed)
         yield RunbookEvent(kind="done", task=task, message=task.title)
 
+    async def _read_before(self, task: StageTask) -> Snapshot:
+        """A check, a plan and an answer each have a full read of their own; `unless` has only this one."""
+        return await (self._context.read_cluster() if task.stage.unless else self._context.read_states())
+
     async def _inspect(self, task: StageTask, condition: str) -> None:
         await self._session.poller.inspect(*list_condition_questions(condition, self._session.snapshot, task.target))
 
@@ -146,7 +150,7 @@ class StageRunner:
             )
 
         if action.effect.returns_to_service and not self.state_accepted:
-            snapshot = await self._context.read_cluster()
+            snapshot = await self._read_before(task)
             return snapshot, list_worse(snapshot)
         snapshot = await wait_until(
             self._context.read_cluster,

@@ -2,6 +2,7 @@
 
 import asyncio
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -229,3 +230,18 @@ def test_a_file_cannot_have_a_downtime_without_its_question(stage: str, error: s
     text = f'title = "t"\npurpose = "p"\n[[stages]]\nname = "out"\non = "app1"\n{stage}'
     with pytest.raises(RunbookError, match=error):
         Runbook.decode("own", text, Path("own.toml"))
+
+
+async def test_only_checks_answers_and_the_plan_read_all_hosts_during_the_downtime(tmp_path: Path) -> None:
+    reads = []
+    async with open_site(tmp_path) as session:
+        refresh = session.refresh
+
+        async def count(*nodes: str, **options: object) -> object:
+            if not list_ready_servers():
+                reads.append(nodes)
+            return await refresh(*nodes, **options)
+
+        with patch.object(session, "refresh", count):
+            await run_until(session, "return to service (app2)")
+    assert reads == [(), (), ("app1",), ("app2",), ("app3",), (), (), ("app1",)]
