@@ -18,8 +18,10 @@ from console.cluster.identity.address import split
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import Inspection, Verification
 from console.cluster.snapshot.questions import Question
-from console.inspection.site_certificates import NO_PROBE, describe_success, find_defect
+from console.inspection.configuration_checks import run_test
+from console.inspection.site_certificates import DEFECT_FIX, NO_PROBE, describe_success, find_defect
 from console.instances.plugin_instances import PluginInstances
+from console.instances.service_group import ServiceGroup
 from console.ports.capabilities import supports
 from console.ports.protocols import JudgesCertificates, OfferedCertificate, ReadsCertificates, Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
@@ -59,8 +61,10 @@ class RenewalInspector:
         return Inspection(request=question.request, tls_role="balancer")
 
     async def inspect_files(self, question: Question) -> Inspection:
-        files = await self._read_files(question.node)
-        files = list(filter(self._has_port_of_probe, files)) or files
+        read = self._read_files if question.node in self._plugins.balancers else self._read_server_files
+        files = await read(question.node)
+        ports = {port for _, port in self._list_addresses(question.node)} or {self._probe.get_port()}
+        files = [file for file in files if any(port in ports for _, port in file.listeners)] or files
         if not files:
             raise Refused("its configuration names no certificate")
         accepted = [file for file in files if not find_defect(self._probe, file)]
@@ -68,6 +72,16 @@ class RenewalInspector:
         result = describe_success(accepted[0]) if accepted else Verification(False, find_defect(self._probe, files[0]))
         fingerprints = tuple(format_fingerprint(file.chain[0]) for file in accepted)
         return Inspection(request=question.request, verification=result, fingerprints=fingerprints)
+
+    async def find_server_defect(self, question: Question) -> Verification | None:
+        """Only if clients get the certificate of this server, accept it now, and would reject that in its files."""
+        addresses = self._list_addresses(question.node)
+        if not any(await run_together(*(self._probe.try_handshake(*each) for each in addresses))):
+            return None
+        result = (await self.inspect_files(question)).verification
+        if result is None or result.is_passed or (await self.inspect_tls_end(question)).tls_role != "app":
+            return None
+        return Verification(False, result.detail, DEFECT_FIX)
 
     async def inspect_served(self, question: Question) -> Inspection:
         for address, port in self._list_addresses(question.node):
@@ -110,5 +124,36 @@ class RenewalInspector:
             raise Refused(f"the files of {name} cannot be read: {UNSUPPORTED_REASON}")
         return await plugin.read_certificates([self._probe.get_certificate_name()])
 
+    async def _read_server_files(self, name: str) -> Sequence[OfferedCertificate]:
+        """A service that cannot be read, such as that of PHP, matters only if no other has a certificate."""
+        service = self._plugins.get_service(name)
+        problems = []
+        files: list[OfferedCertificate] = []
+        for member in service.members if isinstance(service, ServiceGroup) else [service]:
+            if supports(member, ReadsCertificates):
+                try:
+                    files += await member.read_certificates([self._probe.get_certificate_name()])
+                except Refused as refusal:
+                    problems.append(str(refusal))
+        if not files:
+            raise Refused("; ".join(problems) or f"no certificate was found for the `service` of {name}")
+        return files
+
     def _has_port_of_probe(self, file: OfferedCertificate) -> bool:
         return any(port == self._probe.get_port() for _, port in file.listeners)
+
+
+async def verify_server_certificate(
+    plugins: PluginInstances, snapshot: Snapshot, question: Question
+) -> Verification | None:
+    """For a plan. Never raises.
+
+    Clients never see the certificate of most servers, so only a proved defect is reported. So is a test without an
+    answer, because that must not remove an earlier refusal.
+    """
+
+    async def find_defect_of_server() -> Verification | None:
+        return await RenewalInspector(plugins, snapshot).find_server_defect(question)
+
+    result = await run_test(find_defect_of_server())
+    return result if result and (result.is_passed is False or result.is_unanswered) else None

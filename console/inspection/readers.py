@@ -10,7 +10,7 @@ from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Snapshot, questions
 from console.cluster.snapshot.inspection import Inspection
 from console.inspection.balancer_reload import BalancerReloader
-from console.inspection.certificate_renewal import RenewalInspector
+from console.inspection.certificate_renewal import RenewalInspector, verify_server_certificate
 from console.inspection.client_writes import verify_no_writes
 from console.inspection.database_access import read_database_access
 from console.inspection.join_inspection import JoinInspector
@@ -64,8 +64,12 @@ class InspectionReaders:
         self, inspect: Callable[[Any], Awaitable[Inspection]], question: questions.Question
     ) -> Inspection:
         is_pool_change = isinstance(question, questions.BalancerMachineQuestion)
-        check = SiteCertificateCheck(self._plugins, self._get_snapshot(), question.node, is_pool_change=is_pool_change)
-        inspection, result = await run_together(inspect(question), check.verify())
+        snapshot = self._get_snapshot()
+        if question.node not in self._plugins.balancers and snapshot.find_app_server(question.node):
+            test = verify_server_certificate(self._plugins, snapshot, question)
+        else:
+            test = SiteCertificateCheck(self._plugins, snapshot, question.node, is_pool_change=is_pool_change).verify()
+        inspection, result = await run_together(inspect(question), test)
         return replace(inspection, site_certificate=result)
 
     async def _inspect_access(self, question: questions.AccessQuestion) -> Inspection:

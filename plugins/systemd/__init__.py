@@ -1,12 +1,13 @@
 """systemd: a unit as the service of a node, and its limits as the size."""
 
 import shlex
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from msgspec.structs import replace
 
 from console import api
+from plugins._shared.host.certificates import CertificateReader
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.output import get_first_line
@@ -50,9 +51,8 @@ class SystemdService:
         self._restarts = AutomaticRestartReader(self._commands)
         self._may_reach_start_limit = False
 
-    @property
-    def _is_balancer(self) -> bool:
-        return any(node.name == self._context.name and "balancer" in node.roles for node in self._context.lines)
+    def _has_role(self, role: str) -> bool:
+        return any(node.name == self._context.name and role in node.roles for node in self._context.lines)
 
     async def look(self) -> api.ServiceView:
         """The state from ActiveState; for a failed unit, with the last line of its log if that is readable."""
@@ -104,6 +104,11 @@ class SystemdService:
             raise ReadError((await self._describe_unloaded_unit(problem)).reason) from None
         return await test.run() if test else None
 
+    async def read_certificates(self, names: Sequence[str]) -> Sequence[api.OfferedCertificate]:
+        test = await prepare_test(self._commands, self._unit)
+        certificates = await test.find_certificates() if test else None
+        return await certificates.read(CertificateReader.for_service(self._commands), names) if certificates else []
+
     def make_service_boot(self) -> UnitBoot:
         return UnitBoot(self._commands, self._unit)
 
@@ -138,11 +143,13 @@ class SystemdService:
         return shlex.join(self._make_log_argv(lines))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        changes = ("stop", "start", "reload") if self._is_balancer else ("stop", "start")
+        changes = ("stop", "start", "reload") if self._has_role("balancer") else ("stop", "start")
         verbs = () if use is api.Use.READ_ONLY else changes
         rules = await self._commands.list_permissions([SudoCommand(self._make_argv(verb)) for verb in verbs])
         if any(rule.text for rule in rules):
             rules += await self._list_test_permissions()
+            further = await self._list_certificate_permissions() if self._has_role("app") else []
+            rules += tuple(rule for rule in further if rule not in rules)
         return (*await self._commands.list_group_permissions(JOURNAL_GROUP, JOURNAL_GROUP_NOTE), *rules)
 
     async def _reset_start_limit(self) -> str:
@@ -175,6 +182,13 @@ class SystemdService:
         except ReadError as problem:
             note = f"No rule is printed for a test of {self._unit}: {problem}."
             return (replace(make_sudoers_place(self._commands.host), note=note),)
+
+    async def _list_certificate_permissions(self) -> list[api.Permission]:
+        with suppress(api.Refused):  # they are optional, and a renewal reports the reason
+            test = await prepare_test(self._commands, self._unit)
+            if test and (certificates := await test.find_certificates()):
+                return await certificates.list_permissions(CertificateReader.for_service(self._commands))
+        return []
 
     async def _read_property(self, name: str) -> str:
         return (await read_properties(self._commands, self._unit, ("LoadState",), (name,))).get(name, "")

@@ -14,9 +14,11 @@ from plugins._shared.host.facts import LoginName, ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
 from plugins._shared.host.program_tests import TestableProgram, find_program
+from plugins._shared.host.programs import APACHE, NGINX
 from plugins._shared.host.side_effects import WRITING_PROGRAMS, describe_side_effect
+from plugins._web_servers import apache, nginx
 
-from .loaded_files import find_changeable_path, has_newer_files, list_loaded_files, may_contain
+from .loaded_files import find_changeable_path, has_newer_files, list_loaded_files, may_contain, read_matching_lines
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
 
 PATH_VARIABLES = ("APACHE_CONFDIR", "APACHE_ENVVARS", "HTTPD_INSTANCE", "PHPRC", "PHP_INI_SCAN_DIR")
@@ -90,6 +92,16 @@ class UnitConfigurationTest:
         folder = join(self.start.directory, self._test.include_folder)
         self._files = self._files or await list_loaded_files(self._commands, files, folder)
         return self._files
+
+    async def find_certificates(self) -> apache.ApacheCertificates | nginx.NginxCertificates | None:
+        """None if the program is no web server. Raises Refused."""
+        if self._program.program is NGINX:
+            texts = await read_matching_lines(self._commands, await self.list_files(), nginx.LINE_PATTERN)
+            return nginx.NginxCertificates(texts)
+        if self._program.program is APACHE:
+            texts = await read_matching_lines(self._commands, await self.list_files(), apache.LINE_PATTERN)
+            return apache.ApacheCertificates(texts, join(self.start.directory, self._test.include_folder))
+        return None
 
     async def list_permissions(self) -> tuple[api.Permission, ...]:
         """The rule, unless somebody could gain rights by it. It is optional, so the reason for none is only a note."""

@@ -4,8 +4,11 @@ import re
 from collections.abc import Sequence
 from posixpath import join
 
+from console import api
+from plugins._shared.host.facts import ReadError
 from plugins._shared.host.file_owners import LIST_CHANGEABLE_FUNCTION
 from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.output import TRUNCATION_MARK, override_output_limit
 from plugins._shared.host.scripts import load_script
 
 MAX_INCLUDE_DEPTH = 8
@@ -32,6 +35,21 @@ async def list_loaded_files(commands: CommandRunner, files: Sequence[str], inclu
             break
         found += files
     return found
+
+
+async def read_matching_lines(commands: CommandRunner, files: Sequence[str], pattern: str) -> dict[str, str]:
+    """The lines of each file that match an extended regular expression, with one command. Raises ReadError."""
+    script = 'IFS=; pattern=$1; shift; LC_ALL=C grep -RnIiE -- "$pattern" /dev/null $@'
+    with override_output_limit(api.CONFIG_LIMIT_BYTES):
+        result = await commands.run(["sh", "-c", script, "sh", pattern, *files])
+    if closed := re.search(r"grep: (.+): Permission denied", result.stderr):
+        raise ReadError(f"this user cannot read {api.clean(closed[1])}")
+    if TRUNCATION_MARK in result.stdout:
+        raise ReadError(f"{api.clean(files[0])} and its included files are too large")
+    texts = {files[0]: ""}
+    for path, _, line in dict.fromkeys(re.findall(r"(?m)^(.+?):(\d+):(.*)", result.stdout)):  # wildcards may overlap
+        texts[path] = f"{texts.get(path, '')}{line}\n"
+    return texts
 
 
 async def may_contain(commands: CommandRunner, files: Sequence[str], pattern: str) -> bool:

@@ -255,7 +255,7 @@ class Inspection(Immutable, kw_only=True):
     verification: Verification | None = None
     """The result of a `HostTest`; None if there is nothing to test."""
     site_certificate: Verification | None = None
-    """Clients would accept what a load balancer loads next; None if it offers no certificate."""
+    """Clients would accept what a load balancer or a server loads next; None if there is nothing to report."""
     fingerprints: tuple[str, ...] = ()
     """Of the certificates that `verification` is about."""
     tls_role: str = ""

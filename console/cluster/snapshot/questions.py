@@ -184,7 +184,7 @@ class TlsEndQuestion(RunbookQuestion):
 
 
 class CertificateFilesQuestion(RunbookQuestion):
-    """Would clients accept the certificate in the files of a load balancer?"""
+    """Would clients accept the certificate in the files of a load balancer or a server?"""
 
 
 class ServedCertificateQuestion(RunbookQuestion):

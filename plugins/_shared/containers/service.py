@@ -78,6 +78,7 @@ class ContainerService:
         self._settings = settings
         self._name = settings.container
         self._commands = make_node_runner(context, settings.deadline_s, sudo=settings.sudo)
+        self._is_app_server = any(node.name == context.name and "app" in node.roles for node in context.lines)
         self._stop_s = settings.stop_s
         self._uses_legacy_rule = False
         self._has_restarted = False

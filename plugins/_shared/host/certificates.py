@@ -3,7 +3,8 @@
 import re
 import shlex
 from base64 import b64decode
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Self
 
 from msgspec.structs import replace
 
@@ -36,6 +37,16 @@ class CertificateReader:
         self.commands = CommandRunner(shell, TIMEOUT_S, sudo=sudo, host=host)
         self._results: dict[tuple[str, ...], api.Completed] = {}
         self._closed_reads: list[tuple[str, ...]] = []
+        self._to_host_path: Callable[[str], str] = str
+        self._sudo_setting_fix = SUDO_SETTING_FIX
+
+    @classmethod
+    def for_service(cls, commands: CommandRunner, to_host_path: Callable[[str], str] = str) -> Self:
+        """`to_host_path` translates the paths of a container; it returns nothing for one that is not mounted."""
+        reader = cls(commands.shell, commands.host, sudo=commands.uses_sudo)
+        reader._to_host_path = to_host_path
+        reader._sudo_setting_fix = "set `sudo = true` in `service`"
+        return reader
 
     async def list_files(self, path: str) -> list[str]:
         """The entries of a folder, or the file itself; none if it is missing."""
@@ -66,7 +77,8 @@ class CertificateReader:
 
         The paths need not be root's: through a link to another file, `openssl` still prints only public parts.
         """
-        argvs = [(*PRINT_CERTIFICATES, path) for path in certificates] + [(*PRINT_PUBLIC_KEY, path) for path in keys]
+        argvs: list[tuple[str, ...]] = [(*PRINT_CERTIFICATES, path) for path in map(self._to_host_path, certificates)]
+        argvs += [(*PRINT_PUBLIC_KEY, path) for path in map(self._to_host_path, keys)]
         commands = [
             *(SudoCommand(a, note=RULES_NOTE, checks_paths=False) for a in dict.fromkeys(argvs) if _is_plain(a[-1])),
             *(SudoCommand(argv) for argv in dict.fromkeys(self._closed_reads) if argv[:-1] == PRINT_TEXT),
@@ -79,7 +91,9 @@ class CertificateReader:
     async def _run(self, command: Sequence[str], path: str) -> api.Completed:
         if not _is_plain(path):
             raise api.Refused("the configuration names a certificate or key without its full path")
-        argv = (*command, path)
+        if not (host_path := self._to_host_path(path)):
+            raise api.Refused(f"{api.clean(path)} is not mounted from the host")
+        argv = (*command, host_path)
         if argv not in self._results:
             with override_output_limit(api.CONFIG_LIMIT_BYTES):
                 result = await self.commands.run(argv)
@@ -99,7 +113,7 @@ class CertificateReader:
             raise api.Refused(f"more than {MAX_SUDO_READS} files need sudo")
         if self.commands.uses_sudo and await self.commands.is_allowed_by_sudo(argv):
             return await self.commands.run(argv, privileged=True)
-        fix = MISSING_RULE_FIX if self.commands.uses_sudo else SUDO_SETTING_FIX
+        fix = MISSING_RULE_FIX if self.commands.uses_sudo else self._sudo_setting_fix
         raise api.Refused(api.Reason(f"this user cannot read {api.clean(argv[-1])}", fix=fix))
 
 

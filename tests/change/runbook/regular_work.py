@@ -19,7 +19,7 @@ from console.session import Session
 from console.system.tls import make_client_context
 from plugins._shared.http.chain_check import find_chain_defect
 from plugins.memory import PROVIDES, MemoryBalancer, World, world
-from plugins.memory.nodes import MemoryProbe
+from plugins.memory.nodes import MemoryProbe, MemoryService
 from plugins.memory.world import APP_SERVER_NAMES, BALANCERS, MemoryPort
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
 from tests.live.sites.certificates import Authority
@@ -77,14 +77,22 @@ class Tls:
     context: ClassVar[ssl.SSLContext]
 
 
-class TlsBalancer(MemoryBalancer):
+class CertificateFiles(MemoryPort):
     async def read_certificates(self, names: Sequence[str]) -> list[api.OfferedCertificate]:
         edition = find_edition(self.world, self.name)
         if edition == "unreadable":
             raise api.Refused("this user cannot read /etc/site.pem")
         chain = (Tls.certificates[edition],)
         offered = api.OfferedCertificate(name=SITE_NAME, listeners=(("", 443),), path="/etc/site.pem", chain=chain)
-        return [offered] if Tls.role == "balancer" else []
+        return [offered] if self.name in NODES_BY_ROLE[Tls.role] else []
+
+
+class TlsBalancer(MemoryBalancer, CertificateFiles):
+    pass
+
+
+class TlsService(MemoryService, CertificateFiles):
+    pass
 
 
 class TlsProbe(MemoryProbe):
@@ -118,7 +126,8 @@ def equip_plugins(monkeypatch: pytest.MonkeyPatch, folder: Path, tls_role: str =
         edition: ssl.PEM_cert_to_DER_cert(split_pem(authority.server("site", name).read_text())[1])
         for edition, name in {"old": SITE_NAME, "new": SITE_NAME, "wrong": "wiki.corp.test"}.items()
     }
-    for port, plugin in {"application": Application, "balancer": TlsBalancer, "probe": TlsProbe}.items():
+    plugins = {"application": Application, "balancer": TlsBalancer, "probe": TlsProbe, "service": TlsService}
+    for port, plugin in plugins.items():
         monkeypatch.setitem(PROVIDES, port, plugin)
 
 

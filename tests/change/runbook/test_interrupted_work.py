@@ -30,7 +30,7 @@ def update_safely(task: StageTask) -> bool:
 @pytest.mark.parametrize("users", [["ann"], ["bob", "ann"]], ids=["resume", "takeover"])
 @pytest.mark.parametrize(
     ("name", "role", "stage_count"),
-    [(work.UPDATE, "app", 22), (work.RENEWAL, "balancer", 11), (work.RENEWAL, "app", 18)],
+    [(work.UPDATE, "app", 22), (work.RENEWAL, "balancer", 11), (work.RENEWAL, "app", 21)],
 )
 async def test_each_stage_runs_in_a_new_console(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, role: str, stage_count: int, users: list[str]

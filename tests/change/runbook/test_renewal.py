@@ -10,6 +10,7 @@ from plugins.memory import world
 from tests.change.runbook.operator import Says, followed
 from tests.change.runbook.regular_work import (
     RENEWAL,
+    Tls,
     do_manual_work,
     equip_plugins,
     find_edition,
@@ -76,7 +77,22 @@ async def test_a_wrong_certificate_reaches_no_client(
             await start_runbook(session, operator, RENEWAL), lambda *_: served.update(list_served_editions())
         )
     assert served == {"old"}
-    assert ("Hostname mismatch" if role == "balancer" else "reject") in operator.problems[-1].message
+    assert find_edition(world(CLUSTER), "app1", loaded=True) == "old"
+    assert "Hostname mismatch" in operator.problems[-1].message
+
+
+@pytest.mark.parametrize("way", ["stop", "skip"])
+async def test_a_server_with_unreadable_files_needs_a_skip_and_a_good_connection(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, way: str
+) -> None:
+    equip_plugins(monkeypatch, tmp_path, "app")
+    Tls.certificates["unreadable"] = Tls.certificates["wrong"]
+    async with open_site(tmp_path) as session:
+        install("app1", "unreadable")
+        operator = Says(solved=skip_checks) if way == "skip" else Says()
+        await followed(await start_runbook(session, operator, RENEWAL))
+    assert ("reject" if way == "skip" else "cannot read /etc/site.pem") in operator.problems[-1].message
+    assert list_served_editions() == {"old"}
 
 
 async def test_it_is_not_done_while_its_targets_are_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -29,7 +29,8 @@ PROMPT = re.compile(
 )
 CODE_DIR = {"packages": "/var/www", "docker": f"{COMPOSE_DIR}/www/070104"}
 SERVER_CERTIFICATE = {"packages": "/etc/apache2/ssl/server.pem", "docker": f"{COMPOSE_DIR}/conf/ssl/server.pem"}
-RESTART_PHP = {"packages": "systemctl restart php8.4-fpm", "docker": "docker restart passwork_php"}
+RESTART_PHP = {"packages": "systemctl restart php8.4-fpm", "docker": "docker restart passwork_php passwork_nginx"}
+"""PHP can get the address of the stopped cron container, and nginx resolves its name only at the start."""
 RESTART_WEB_SERVER = {"packages": "systemctl restart apache2", "docker": "docker restart passwork_nginx"}
 SCHEMA_CHECK = """\
 $schema = 1 + count($database->executeQuery('app.migrations', new Query([]))->toArray());
@@ -148,13 +149,8 @@ def test_a_renewal_fails_no_request_although_the_first_file_is_wrong(
     def correct(machine: str) -> None:
         assert installed == [machine], "a good certificate was refused"
         install(machine)
-        if place == "servers":
-            site.run(machine, RESTART_WEB_SERVER[site.variant])
 
-    work = {
-        "install the files": install,
-        "test the files" if place == "balancers" else "test a new connection": correct,
-    }
+    work = {"install the files": install, "test the files": correct}
     with site.make_clients() as clients:
         output = follow_runbook(site, "renew-site-certificate", work)
     print(f"{clients.request_count} requests: {len(clients.failures)} failed")

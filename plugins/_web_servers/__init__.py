@@ -1,0 +1,1 @@
+"""Finds the certificate files of the web server on an application server."""

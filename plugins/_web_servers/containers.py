@@ -1,0 +1,75 @@
+"""The certificates of nginx in a container.
+
+nginx prints its configuration in the container. The certificates are read on the host, through the mounts: many images
+have no `openssl`, and a container that mounts a single file sees its replacement only after the next start.
+"""
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from msgspec.structs import replace
+
+from console import api
+from plugins._shared.containers.configuration_check import prepare_test
+from plugins._shared.containers.next_boot import list_mounts
+from plugins._shared.containers.service import ContainerService, inspect_container
+from plugins._shared.host.certificates import CertificateReader
+from plugins._shared.host.configuration_check import find_error
+from plugins._shared.host.node_commands import reject_malformed
+from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
+from plugins._shared.host.programs import NGINX
+from plugins._shared.host.services import Service
+from plugins.nginx.upstreams import split_config_dump
+
+from .nginx import NginxCertificates, refuse_invalid_syntax
+
+
+class WebContainerService(ContainerService):
+    """A container that may run the web server of its node."""
+
+    async def read_certificates(self, names: Sequence[str]) -> Sequence[api.OfferedCertificate]:
+        container = await inspect_container(self._commands, self.engine_command, self._name)
+        certificates = await self._find_certificates(container)
+        offered = await certificates.read(self._make_reader(container), names) if certificates else []
+        return [_use_published_ports(each, container) for each in offered]
+
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
+        """There is no rule for `nginx -T`: it may print secrets, and most sites do not need it."""
+        rules = await super().permissions(use)
+        if use is not api.Use.READ_ONLY and self.uses_sudo and self._is_app_server:
+            with suppress(api.Refused):
+                container = await inspect_container(self._commands, self.engine_command, self._name)
+                if certificates := await self._find_certificates(container):
+                    further = await certificates.list_permissions(self._make_reader(container))
+                    rules += tuple(rule for rule in further if rule not in rules)
+        return rules
+
+    async def _find_certificates(self, container: Mapping[str, Any]) -> NginxCertificates | None:
+        """None for another program. Raises Refused."""
+        with reject_malformed(f"unexpected output of {self.engine_command} inspect"):
+            test = prepare_test(self.engine_command, self._name, container)
+        if test is None or test.program_name != NGINX.name:
+            return None
+        dump = replace(test, arguments=("-T", *test.arguments[1:]))
+        await self._commands.require_sudo(dump.argv)
+        with override_output_limit(api.CONFIG_LIMIT_BYTES):
+            result = await self._commands.run(dump.argv, privileged=True)
+        if result.status:
+            error = find_error(result, dump.error_pattern) or describe_failure(result)
+            raise api.Refused(f"{dump.command} failed: {error}")
+        if TRUNCATION_MARK in result.stdout:
+            raise api.Refused(f"the output of {dump.command} is too large")
+        with refuse_invalid_syntax():
+            return NginxCertificates(split_config_dump(result.stdout))
+
+    def _make_reader(self, container: Mapping[str, Any]) -> CertificateReader:
+        service = Service(plugin=self.engine_command, name=self._name, program="", mounts=list_mounts(container))
+        return CertificateReader.for_service(self._commands, service.to_host_path)
+
+
+def _use_published_ports(offered: api.OfferedCertificate, container: Mapping[str, Any]) -> api.OfferedCertificate:
+    ports = (container.get("NetworkSettings") or {}).get("Ports") or {}
+    bindings = (binding for _, port in offered.listeners for binding in ports.get(f"{port}/tcp") or ())
+    published = tuple(("", api.parse_digits(binding["HostPort"])) for binding in bindings)
+    return replace(offered, listeners=published or offered.listeners)
