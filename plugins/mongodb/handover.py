@@ -67,6 +67,15 @@ class Follower(msgspec.Struct):
         self.current_source = status.get("syncSourceHost") or ""
         return self.current_source, _get_applied_optime(status)
 
+    async def wait_for_write(self, write: tuple[int, Timestamp]) -> tuple[str, tuple[int, Timestamp] | None]:
+        """Its status as soon as it has applied this write or has another source, and at most after CATCH_UP_WAIT_S."""
+        return await wait_until(
+            self.read_status,
+            CATCH_UP_WAIT_S,
+            holds=lambda seen: seen[0] != self.wanted_sync_source or (seen[1] is not None and seen[1] >= write),
+            interval_s=POLL_INTERVAL_S,
+        )
+
     async def switch_source(self, deadline_s: float) -> None:
         """Send the command once, and wait until the member reports a different source."""
         before = self.current_source
@@ -185,8 +194,7 @@ async def _list_unready(send_to_primary: CommandSender, followers: Sequence[Foll
         return list(followers)  # no switch has to settle
     await asyncio.sleep(SYNC_SOURCE_SETTLE_TIME_S)
     last_write = _get_applied_optime(await send_to_primary({"replSetGetStatus": 1}))
-    await asyncio.sleep(CATCH_UP_WAIT_S)
-    after = await run_together(*(follower.read_status() for follower in followers))
+    after = await run_together(*(follower.wait_for_write(last_write) for follower in followers))
     return [
         follower
         for follower, (first, _), (second, applied) in zip(followers, before, after, strict=True)
