@@ -33,20 +33,31 @@ async def verify_node_configuration(
     """The worst result of all tests; None if the node has no known test. Never raises.
 
     If a service and a load balancer test the same program, the service decides: it knows the arguments and the user
-    of the next start. The load balancer decides only what the service could not test.
+    of the next start. The load balancer tests only what the service could not, because each test is a call of sudo.
     """
     services = service.members if isinstance(service, ServiceGroup) else [service]
-    service_results, program_results = await run_together(
-        _test_all(node, services, timeout_s), _test_all(node, programs, timeout_s)
+    part_s = timeout_s / 2  # for the names and for a substitute, so that all ends within the limit of an inspection
+    names = await run_together(*(read_program_name(each, part_s) for each in programs))
+    service_names = await run_together(*(read_program_name(each, part_s) for each in services)) if any(names) else ()
+    substitutes: list[object] = [None] * len(services)
+    others = []
+    for program, name in zip(programs, names, strict=True):
+        if name and name in service_names:
+            substitutes[service_names.index(name)] = program
+        else:
+            others.append(program)
+
+    async def test_service(own: object, substitute: object) -> Verification | None:
+        result = await _test(node, own, timeout_s)
+        second = None if _is_decided(result) else await _test(node, substitute, part_s)
+        return second if _is_decided(second) else result
+
+    async def test_program(program: object) -> Verification | None:
+        return await _test(node, program, timeout_s) if supports(program, VerifiesConfiguration) else UNSUPPORTED
+
+    return combine_verifications(
+        await run_together(*map(test_service, services, substitutes), *map(test_program, others))
     )
-    results = [result for _, result in service_results]
-    names = [name for name, _ in service_results]
-    for program, (name, result) in zip(programs, program_results, strict=True):
-        if not name or name not in names:
-            results.append(result if supports(program, VerifiesConfiguration) else UNSUPPORTED)
-        elif _is_decided(result) and not _is_decided(results[names.index(name)]):
-            results[names.index(name)] = result
-    return combine_verifications(results)
 
 
 async def run_test(test: Awaitable[Verification | None], timeout_s: float = TEST_TIMEOUT_S) -> Verification | None:
@@ -66,15 +77,6 @@ async def read_program_name(plugin: object, timeout_s: float = TEST_TIMEOUT_S) -
         with suppress(Exception):
             return await asyncio.wait_for(plugin.read_program_name(), timeout_s)
     return ""
-
-
-async def _test_all(
-    node: str, plugins: Sequence[object], timeout_s: float
-) -> tuple[tuple[str, Verification | None], ...]:
-    """The name of the program and the result, for each plugin."""
-    return await run_together(
-        *(run_together(read_program_name(each, timeout_s), _test(node, each, timeout_s)) for each in plugins)
-    )
 
 
 async def _test(node: str, plugin: object, timeout_s: float) -> Verification | None:

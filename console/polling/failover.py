@@ -1,7 +1,9 @@
 """Reads the virtual addresses: a change of one load balancer depends on the hosts of all."""
 
+import time
 from collections.abc import Collection, Mapping
 from functools import partial
+from math import inf
 from typing import Protocol, runtime_checkable
 
 from console.cluster.snapshot.failover import FailoverStatus
@@ -28,6 +30,9 @@ class FailoverSources:
         self._ports = ports
         self._activity = activity
         self._requested: set[str] = set()
+        self._thorough_read_s = dict.fromkeys(ports, -inf)
+        self.complete_since_s = -inf
+        """During the check under the lease: its beginning."""
         intervals_s = [interval_s * factor for factor in ACTIVE_AND_IDLE_INTERVAL_FACTORS]
         self.sources = [
             PolledSource(
@@ -45,7 +50,7 @@ class FailoverSources:
         return self.is_any_node_being_changed or any(map(self._activity.is_planning, self._ports))
 
     def request_full_reads(self, nodes: Collection[str]) -> list[PolledSource]:
-        """The sources that plans for these nodes need; their next read is thorough."""
+        """The sources that plans for these nodes need; their next read finds every change."""
         if self._ports.keys().isdisjoint(nodes):
             return []
         self._requested = set(self._ports)
@@ -54,6 +59,9 @@ class FailoverSources:
     async def _read(self, node: str) -> FailoverStatus:
         port = self._ports[node]
         is_unchanged = isinstance(port, _NoticesChanges) and port.is_unchanged
-        thorough = node in self._requested or (self.is_needed_by_plan and not is_unchanged)
+        may_keep = is_unchanged and self._thorough_read_s[node] >= self.complete_since_s
+        thorough = (node in self._requested or self.is_needed_by_plan) and not may_keep
+        if thorough:
+            self._thorough_read_s[node] = time.monotonic()
         self._requested.discard(node)
         return await port.look(thorough=thorough)

@@ -336,10 +336,25 @@ class Poller:
         return await self.refresh(background=False, nodes=nodes, extras=extras)
 
     def forget_kept_answers(self) -> None:
-        """For a new plan, and under the lease: the next reads do not rely on what seems unchanged."""
+        """For a new plan: its tests and the rules of sudo are read again."""
         self.inspector.forget_kept_answers()
         if supports(self.plugins.shells, KeepsAnswers):
             self.plugins.shells.forget_answers()
+
+    @contextmanager
+    def read_completely(self) -> Iterator[None]:
+        """For the check under the lease: within this block, no read relies on what seems unchanged."""
+        self.forget_kept_answers()
+        self._require_answers_since(time.monotonic())
+        try:
+            yield
+        finally:
+            self._require_answers_since(-math.inf)
+
+    def _require_answers_since(self, since_s: float) -> None:
+        self._failover.complete_since_s = since_s
+        if supports(self.plugins.shells, KeepsAnswers):
+            self.plugins.shells.require_answers_since(since_s)
 
     async def _read_stamp(self, question: Question) -> object:
         if not supports(self.plugins.shells, KeepsAnswers):

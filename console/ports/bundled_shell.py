@@ -16,7 +16,10 @@ class KeepsAnswers(Protocol):
         """Return a text that changes with its configuration and its services; empty: unknown. Raises ShellError."""
 
     def forget_answers(self) -> None:
-        """Let the next reads ask the hosts, also if their files seem unchanged."""
+        """Forget what can change without a change of a file, such as the rules of sudo."""
+
+    def require_answers_since(self, since_s: float) -> None:
+        """Read a file again if its answer is from before this monotonic time, also if it seems unchanged."""
 
 
 class ForwardingForbidden(TunnelError):

@@ -24,7 +24,7 @@ class HostCommand(Immutable, kw_only=True):
     depends_on: str = ""
     """An earlier answer is valid only if this text was the same."""
     watched_paths: tuple[str, ...] = ()
-    """An earlier answer stays valid while these files are unchanged, until a plan is opened or run."""
+    """An earlier answer stays valid while these files are unchanged, except in the check under the lease."""
 
     @property
     def full_argv(self) -> list[str]:

@@ -98,11 +98,12 @@ class Keepalived:
 
     @property
     def is_unchanged(self) -> bool:
-        return self._log.is_quiet
+        view = self._cached[2] if self._cached else None
+        return bool(view and view.routers and not view.forbidden and self._log.is_quiet)
 
     def _has_expired(self, key: object, read_s: float, view: api.FailoverStatus) -> bool:
         age_s = time.monotonic() - read_s
-        if view.routers and not view.forbidden and self._log.is_quiet:
+        if self.is_unchanged:
             return age_s > QUIET_CACHE_TTL_S
         return age_s > (FAULT_STATE_CACHE_TTL_S if _is_faulty(view) else CACHE_TTL_S)
 

@@ -86,6 +86,10 @@ class SSH:
         if self._loaded is not None:
             self._loaded.forget_answers()
 
+    def require_answers_since(self, since_s: float) -> None:
+        if self._loaded is not None:
+            self._loaded.require_answers_since(since_s)
+
     async def route(self, host: str) -> Route:
         return await (await self._get_hosts()).resolve_route(host)
 

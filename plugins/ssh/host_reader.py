@@ -2,7 +2,8 @@
 
 1. Equal reads share one that has not been sent yet, so each answer is newer than its question.
 2. A read with a maximum age also takes an answer that was asked for within that time.
-3. A read that watches files takes its last answer while they are unchanged, until a plan is opened or run.
+3. A read that watches files takes its last answer while they are unchanged, except in the check under the lease.
+   sudo is also asked again for each plan, because its rules may come from a directory service.
 4. A new connection ends the validity of all answers, and a change that of those which name nothing that they depend on.
 
 Example: a server and a member on one machine both ask for its memory, and the host gets one read. A proof that asks
@@ -13,6 +14,7 @@ import asyncio
 import time
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
+from math import inf
 
 from msgspec.structs import replace
 
@@ -60,8 +62,10 @@ class HostReader:
         self._sudo = sudo
         self._answers: dict[Hashable, _Answer] = {}
         self._forgetting_count = 0
+        self.complete_since_s = -inf
+        """During the check under the lease: its beginning."""
 
-    def forget_watched_answers(self) -> None:
+    def forget_sudo_rules(self) -> None:
         """Any thread may call this."""
         self._forgetting_count += 1
 
@@ -85,7 +89,7 @@ class HostReader:
     async def _avoid_failed_login(self, command: HostCommand) -> Completed | None:
         """The refusal of sudo, found without an attempt, on a host where that attempt would count as a failed login."""
         host = self._connection.spec
-        runs_program = command.uses_sudo and not command.argv[0].startswith("-")
+        runs_program = command.uses_sudo and not _asks_sudo(command)
         if not runs_program or self._sudo.has_password(host) or not await self._sudo.counts_failures(host):
             return None
         if denied := await find_denied_command(self, [command.sudo_arguments]):
@@ -98,7 +102,8 @@ class HostReader:
         paths = command.watched_paths
         look = HostCommand(argv=make_file_stamp_argv(paths), timeout_s=command.timeout_s, max_age_s=command.max_age_s)
         if stamp := parse_file_stamp(paths, await self._read(look)):
-            return replace(command, max_age_s=WATCHED_MAX_AGE_S, depends_on=f"{self._forgetting_count} {stamp}")
+            depends_on = f"{self._forgetting_count} {stamp}" if _asks_sudo(command) else stamp
+            return replace(command, max_age_s=WATCHED_MAX_AGE_S, depends_on=depends_on)
         return command
 
     async def _read(self, command: HostCommand) -> Completed:
@@ -110,7 +115,10 @@ class HostReader:
         has_password = self._sudo.has_password(self._connection.spec)
         key = command, get_output_limit_bytes(), self._connection.login_count, has_password
         self._answers = {known: answer for known, answer in self._answers.items() if answer.is_valid}
-        task = (self._answers.get(key) or self._start_read(key, command)).task
+        answer = self._answers.get(key)
+        if answer is None or (command.watched_paths and (answer.sent_s or inf) < self.complete_since_s):
+            answer = self._start_read(key, command)
+        task = answer.task
         await asyncio.wait([task])
         if task.cancelled():
             raise ShellError(f"{self._connection.name}: connection closed")
@@ -125,3 +133,7 @@ class HostReader:
         answer = _Answer(self._connection.tasks.start_shared(read()), command)
         self._answers[key] = answer
         return answer
+
+
+def _asks_sudo(command: HostCommand) -> bool:
+    return command.argv[0].startswith("-")

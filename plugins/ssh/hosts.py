@@ -51,7 +51,11 @@ class HostConnections:
 
     def forget_answers(self) -> None:
         for reader in list(self._readers.values()):
-            reader.forget_watched_answers()
+            reader.forget_sudo_rules()
+
+    def require_answers_since(self, since_s: float) -> None:
+        for reader in self._readers.values():
+            reader.complete_since_s = since_s
 
     async def resolve_route(self, host: str) -> Route:
         try:

@@ -57,6 +57,9 @@ async def session(hosts: Hosts, tmp_path: Path) -> AsyncIterator[Session]:
         def forget_answers(self) -> None:
             pass
 
+        def require_answers_since(self, since_s: float) -> None:
+            pass
+
     async with Session.open(make_file_with_shell(tmp_path.name, ()), tmp_path) as session:
         session.plugins.shells.__class__ = ShellsWithStamps
         await session.refresh()

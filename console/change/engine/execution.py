@@ -55,7 +55,8 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
             await cluster.sharing.claim_run(run.id)
         async with cluster.lock_queue:
             await lock.acquire()
-        step = await _check_run(run, mode, cluster, lock)
+        with cluster.poller.read_completely():
+            step = await _check_run(run, mode, cluster, lock)
         await cluster.record(run, _make_first_event(run.plan, mode, step, lock.fence), reason=run.confirmation.reason)
         started = True
         with cluster.poller.poll_fast(run.plan.target, _list_reads_for_proofs(run.plan)):
@@ -90,7 +91,6 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
 
 async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: ClusterLock) -> int:
     """Check the run on fresh data; return the step to begin with. Raises RunRefused, PlanError or JournalError."""
-    cluster.poller.forget_kept_answers()
     if mode is not RunMode.START:
         return await prepare_recovery(run, cluster, lock, roll_back=mode is RunMode.ROLL_BACK)
     snapshot = await check_new_run(run, cluster, lock)

@@ -14,7 +14,6 @@ from console.cluster.snapshot.questions import (
     DataQuestion,
     ExtraReads,
     Question,
-    StartQuestion,
     StopQuestion,
 )
 from console.values import bytesize, duration
@@ -248,8 +247,6 @@ class Action(Immutable, kw_only=True):
         if self.needs_target and not target:
             return []
         questions = [kind(target if self.needs_target else "") for kind in self.question_types]
-        if self.effect is Effect.START:
-            questions.append(StartQuestion(target))
         if self.effect.stops_service:
             questions.append(StopQuestion(target))
         if further := self.make_question(target, given or {}):

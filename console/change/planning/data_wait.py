@@ -13,7 +13,8 @@ from console.change.planning.host_checks import list_host_inspections, list_ques
 from console.change.planning.registry import find_action
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
-from console.cluster.snapshot.questions import CacheQuestion, ExtraReads, Question
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.questions import CacheQuestion, ExtraReads, Question, StartQuestion
 from console.polling.source import READ_TIMEOUT_S
 from console.system.waiting import wait_until
 from console.values.freshness import is_fresh, is_not_read_yet
@@ -117,6 +118,8 @@ def find_pending_inspection(plan: Plan, snapshot: Snapshot) -> Question | None:
     if CacheQuestion in action.question_types and not has_inspected_size:
         return None
     questions = action.list_questions(plan.target, plan.parameters)
+    if action.effect is Effect.START:  # a service that already runs loads nothing, and is not tested
+        questions += [StartQuestion(step.op.started_service) for step in plan.steps if step.op.started_service]
     return next((question for question in questions if not _has_answer(question, snapshot)), None)
 
 

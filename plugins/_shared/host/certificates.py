@@ -112,7 +112,7 @@ class CertificateReader:
         if len(self._closed_reads) > MAX_SUDO_READS:
             raise api.Refused(f"more than {MAX_SUDO_READS} files need sudo")
         if self.commands.uses_sudo and await self.commands.is_allowed_by_sudo(argv):
-            return await self.commands.run(argv, privileged=True)
+            return await self.commands.with_watched_file(argv[-1]).run(argv, privileged=True)
         fix = MISSING_RULE_FIX if self.commands.uses_sudo else self._sudo_setting_fix
         raise api.Refused(api.Reason(f"this user cannot read {api.clean(argv[-1])}", fix=fix))
 

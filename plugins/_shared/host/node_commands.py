@@ -77,7 +77,7 @@ class CommandRunner:
         return runner
 
     def with_watched_file(self, path: str) -> Self:
-        """For reads that depend only on this file. They are repeated when it has changed, and for each plan and run."""
+        """For reads that depend only on this file. They are repeated when it has changed, and under the lease."""
         runner = copy(self)
         runner._watched_paths = (path,) if path.startswith("/") else ()
         return runner

@@ -4,6 +4,7 @@ tests/change/engine/test_host_requests.py counts how often each action asks.
 """
 
 import os
+import time
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
@@ -73,7 +74,7 @@ async def test_sudo_reads_only_a_closed_file_and_only_if_it_may_have_changed(sud
     assert (await file.read(), take_logged_commands(sudo_host)) == ("one", [])
     edit_with_same_size_and_time(path, "two")
     assert (await file.read(), take_logged_commands(sudo_host)) == ("two", [f"/usr/bin/cat -- {path}"])
-    shells.forget_answers()
+    shells.require_answers_since(time.monotonic())
     assert (await file.read(), take_logged_commands(sudo_host)) == ("two", [f"/usr/bin/cat -- {path}"])
 
 
