@@ -343,3 +343,15 @@ def test_the_promise_now_holds(site: Site, events: list[Event], text: str) -> No
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story
     assert text in story
+
+
+def test_the_rollback_of_a_decommission_names_a_way_on_that_works() -> None:
+    runbook = FollowRunbook("decommission", {"server": "app1", "member": "db3"})
+    events = [Interrupt(6), runbook, Recover(rolls_back=True), Wait(6), Recover()]
+    timeline = play(Scenario(Site(), events))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert "set `spare = true`" in story
+    assert story.endswith("the runbook has finished"), story
+    assert timeline.world.replica_set.members["db3"].is_electable
+    assert timeline.world.has_clients(timeline.world.nodes["app1"])

@@ -102,7 +102,9 @@ def list_outside_changes(before: Mapping[str, Any], now: Mapping[str, Any], chan
             else:
                 is_same_fault = old.is_lost and new.is_lost
             is_healthy = new.word in HEALTHY_STATES and new.health is None
-            if name not in changed and new != old and not is_healthy and not is_same_fault:
+            # A removed member is no longer listed once the cluster file drops it, or marks it as a spare.
+            is_still_removed = (old.word, new.word) == (MemberState.REMOVED, MISSING_STATE)
+            if name not in changed and new != old and not (is_healthy or is_same_fault or is_still_removed):
                 ending = f", but there is {STALE_STATE}" if new.word == STALE_STATE else f" and is now {new.describe()}"
                 yield f"{name} was {old.describe()}{ending}"
 

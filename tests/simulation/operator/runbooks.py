@@ -69,6 +69,8 @@ class RunbookOperator:
             timeline.report(judge_switch_off(question.task.target, question.warning, timeline.world))
         if question.kind == "problem" or question.warning or timeline.violation:
             timeline.tell(f"the runbook says: {question.warning or question.message}")
+            if "is not marked as a spare member" in question.message:
+                self._mark_as_spare(question.task.target)
             return Answer(choice="stop")
         if question.plan:
             confirmation = question.required_confirmation.confirm("a test", question.text_to_type or "")
@@ -81,6 +83,12 @@ class RunbookOperator:
             self._work_by_hand(question)
         timeline.count_step()
         return Answer(choice=CONTINUE_CHOICE)
+
+    def _mark_as_spare(self, name: str) -> None:
+        path = self._desk.session.file.path
+        line = f'name = "{name}"\n'
+        path.write_text(path.read_text().replace(line, f"{line}spare = true\n"))
+        self._timeline.disturb(f"the operator marks {name} as a spare")
 
     async def _reboot(self, name: str) -> None:
         world = self._timeline.world

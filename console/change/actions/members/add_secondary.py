@@ -136,6 +136,12 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
         if member and member.configured:
             names = ", ".join(spares) or "none"
             raise PlanError(f"{name} is already a member of the replica set; spare members: {names}")
+        node = snapshot.find_node(member.name if member else name)
+        if node and "member" in node.roles and not node.is_spare:
+            raise PlanError(
+                f"{node.name} is not marked as a spare member. To add it again, set `spare = true` in its [[nodes]] "
+                "table in the cluster file. A runbook uses that edit only after you stop and resume it"
+            )
         advice = ". For a new host whose name does not resolve, give NAME=ADDRESS"
         raise PlanError.from_unknown_name("spare member", name, spares, advice)
     return spare
