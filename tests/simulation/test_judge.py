@@ -1,6 +1,7 @@
 """The judge objects to each kind of false claim, and a violation is shrunk to what causes it."""
 
 from collections.abc import Sequence
+from pathlib import Path
 
 import pytest
 
@@ -9,6 +10,7 @@ from tests.simulation.generation import generate_scenario
 from tests.simulation.judge.changes import judge_done, judge_safe
 from tests.simulation.judge.claims import Change
 from tests.simulation.judge.comparison import Comparison
+from tests.simulation.judge.exceptions import HIDDEN_FAULTS, HIDDEN_FAULTS_PAGE, HIDDEN_FAULTS_SENTENCE
 from tests.simulation.judge.losses import judge_survival, judge_switch_off, judge_tolerance
 from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, list_remedies
 from tests.simulation.scenario import Act, Scenario, Wait
@@ -80,6 +82,12 @@ def test_the_next_step_must_be_able_to_help() -> None:
     world = make_world([Fault("hang", "lb1")])
     assert has_lasting_outage(world)
     assert list(list_remedies(world)) == [("restart", "lb1"), ("move-address", "lb1")]
+
+
+@pytest.mark.parametrize("sentence", [HIDDEN_FAULTS_SENTENCE, *(fault.sentence for fault in HIDDEN_FAULTS)])
+def test_the_manual_names_each_hidden_fault(sentence: str) -> None:
+    page = Path(__file__).parents[2] / HIDDEN_FAULTS_PAGE
+    assert sentence in " ".join(page.read_text().split())
 
 
 def test_a_scenario_is_shrunk_to_what_it_needs() -> None:

@@ -1,10 +1,12 @@
-"""All exceptions to a promise. Each applies only if the operator has been shown its sentence."""
+"""All exceptions to a promise. Each has the sentence that tells the operator: on the screen, or in the manual."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf
 
 from tests.simulation.judge.claims import Promise
 from tests.simulation.judge.comparison import Comparison
+from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
 
 NOTICEABLE_FAILURE_COUNT = 20
@@ -56,11 +58,37 @@ def find_allowed_loss_s(promise: Promise, text: str, comparison: Comparison) -> 
     return sum(e.loss_s for e in EXCEPTIONS if e.promise == promise and e.sentence in text and e.fault in kinds)
 
 
+@dataclass(frozen=True)
+class HiddenFault:
+    """The console cannot see it, so no plan can name it. Its sentence is on HIDDEN_FAULTS_PAGE."""
+
+    sentence: str
+    applies_to: Callable[[World, Node], bool]
+
+
+HIDDEN_FAULTS_PAGE = "docs/explanation/verdict.md"
+HIDDEN_FAULTS_SENTENCE = 'The grade of a plan, "can lose" and the next step can be wrong during these faults'
+HIDDEN_FAULTS = (
+    HiddenFault(
+        "The errors of a server began in the last few seconds",
+        lambda world, node: node.fails_requests and node.failing_s < NOTICEABLE_FAILURE_S,
+    ),
+    HiddenFault(
+        f"A faulty server has failed fewer than {NOTICEABLE_FAILURE_COUNT} requests so far",
+        lambda world, node: node.fails_requests and node.failure_count < NOTICEABLE_FAILURE_COUNT,
+    ),
+    HiddenFault(
+        "A server would fail its requests, but gets no clients now",
+        lambda world, node: node.fails_requests and not world.has_clients(node),
+    ),
+    HiddenFault(
+        "Clients cannot connect to a running load balancer, and the cluster file has no probe",
+        lambda world, node: (
+            node.role == "balancer" and node.is_up and node.process.has_loaded_harmful_file and not world.site.has_probe
+        ),
+    ),
+)
+
+
 def has_hidden_fault(world: World) -> bool:
-    """The promises hold "unless something else fails". That includes a fault that is new, or that few clients meet."""
-    failing = [server for server in world.list_nodes("app") if server.fails_requests]
-    if any(server.failing_s < NOTICEABLE_FAILURE_S for server in failing):
-        return True
-    has_unseen_errors = any(s.failure_count < NOTICEABLE_FAILURE_COUNT or not world.has_clients(s) for s in failing)
-    has_broken_tls = any(node.is_up and node.process.has_loaded_harmful_file for node in world.list_nodes("balancer"))
-    return has_unseen_errors or (has_broken_tls and not world.site.has_probe)
+    return any(fault.applies_to(world, node) for fault in HIDDEN_FAULTS for node in world.nodes.values())
