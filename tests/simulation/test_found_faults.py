@@ -329,6 +329,11 @@ CASES = {
         ],
         "run `ready app1` first",
     ),
+    "one of two stopped members has damaged data": (
+        Site(),
+        [Fault("crash", "db2"), Fault("damaged data", "db1"), Wait(12), FollowCard(2)],
+        "done: Start db2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

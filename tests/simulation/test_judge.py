@@ -2,18 +2,31 @@
 
 from collections.abc import Sequence
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
+from console.change.engine.step_runner import StepRunner
+from console.cluster.findings.finding import NextStep
+from console.cluster.snapshot.repair import Repair
+from console.values.outcome import Outcome
 from tests.simulation import scenario
 from tests.simulation.generation import generate_scenario
-from tests.simulation.judge.changes import judge_done, judge_safe
+from tests.simulation.judge.changes import judge_done, judge_rollback, judge_safe
 from tests.simulation.judge.claims import Change
 from tests.simulation.judge.comparison import Comparison
-from tests.simulation.judge.exceptions import HIDDEN_FAULTS, HIDDEN_FAULTS_PAGE, HIDDEN_FAULTS_SENTENCE
+from tests.simulation.judge.exceptions import (
+    HIDDEN_FAULTS,
+    HIDDEN_FAULTS_PAGE,
+    HIDDEN_FAULTS_SENTENCE,
+    UNTRIED_START_SENTENCE,
+    hide_untried_damage,
+)
 from tests.simulation.judge.losses import judge_survival, judge_switch_off, judge_tolerance
 from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, list_remedies
-from tests.simulation.scenario import Act, Scenario, Wait
+from tests.simulation.operator import dashboard
+from tests.simulation.play import play
+from tests.simulation.scenario import Act, FollowCard, Interrupt, Recover, Scenario, Wait
 from tests.simulation.shrinking import shrink
 from tests.simulation.world.faults import Fault
 from tests.simulation.world.interventions import intervene
@@ -84,10 +97,54 @@ def test_the_next_step_must_be_able_to_help() -> None:
     assert list(list_remedies(world)) == [("restart", "lb1"), ("move-address", "lb1")]
 
 
-@pytest.mark.parametrize("sentence", [HIDDEN_FAULTS_SENTENCE, *(fault.sentence for fault in HIDDEN_FAULTS)])
+@pytest.mark.parametrize(
+    ("fault", "action", "target", "problem"),
+    [
+        (Fault("crash", "lb1"), "restart", "db2", "start lb1 would end the outage, but the card says: restart db2"),
+        (Fault("errors", "app1"), "maint", "app2", "maint app2 was the next step, but clients lose"),
+    ],
+)
+def test_a_wrong_action_on_the_card_is_found(
+    fault: Fault, action: str, target: str, problem: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    repair = Repair(finding=("", ""), action=action, target=target, grade="safe")
+    step = NextStep(label=f"{action} {target}", action=action, target=target, repair=repair)
+    monkeypatch.setattr(dashboard, "suggest_next_step", lambda *_: step)
+    assert problem in play(Scenario(Site(balancer_count=1), [fault, FollowCard()])).story[-1]
+
+
+def test_a_rollback_that_does_nothing_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(StepRunner, "roll_back", AsyncMock(return_value=(Outcome.DONE, "rolled back")))
+    timeline = play(Scenario(Site(), [Interrupt(2), Act("stop", "app1"), Recover(rolls_back=True)]))
+    assert timeline.violation.text.endswith("its share of the clients of lb1 is not restored")
+
+
+@pytest.mark.parametrize(
+    ("result", "is_violation"), [("rolled back", True), ("rolled back, but clients fail (503)", False)]
+)
+def test_a_rollback_must_report_its_outage(result: str, is_violation: bool) -> None:
+    world = make_world([Fault("crash", "app2")])
+    comparison = Comparison(world, [])
+    intervene(world, "stop", "app1")
+    assert (
+        any(judge_rollback(Change("start", "app1", "", is_safe=False), result, world, comparison, {})) == is_violation
+    )
+
+
+@pytest.mark.parametrize(
+    "sentence", [HIDDEN_FAULTS_SENTENCE, UNTRIED_START_SENTENCE, *(fault.sentence for fault in HIDDEN_FAULTS)]
+)
 def test_the_manual_names_each_hidden_fault(sentence: str) -> None:
     page = Path(__file__).parents[2] / HIDDEN_FAULTS_PAGE
     assert sentence in " ".join(page.read_text().split())
+
+
+def test_damaged_data_excuses_only_the_first_start() -> None:
+    world = make_world([Fault("crash", "db2"), Fault("damaged data", "db1")])
+    assert ("start", "db1") in list_remedies(hide_untried_damage(world))
+    intervene(world, "start", "db1")
+    world.advance(5)
+    assert ("start", "db1") not in list_remedies(hide_untried_damage(world))
 
 
 def test_a_scenario_is_shrunk_to_what_it_needs() -> None:

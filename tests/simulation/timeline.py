@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 
+from tests.simulation.judge.changes import NodeState
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.comparison import Comparison
 from tests.simulation.world.faults import Fault
@@ -27,6 +28,8 @@ class Timeline:
         """When a fault last began or ended."""
         self.changed_s = 0.0
         """The same, but also for the operator's changes, and for what clients get."""
+        self.former_state_by_run: dict[str, NodeState] = {}
+        """What the rollback of each run must restore."""
         self._end_s_by_fault: dict[Fault, float] = {}
         self._step_count = 0
         self._triggers: list[tuple[int, Callable[[], None]]] = []

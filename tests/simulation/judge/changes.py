@@ -3,9 +3,10 @@
 from collections.abc import Iterator, Mapping
 from math import inf
 
-from tests.simulation.judge.claims import Change, Violation
+from tests.simulation.judge.claims import Change, Promise, Violation
 from tests.simulation.judge.comparison import Comparison, list_working, settle
 from tests.simulation.judge.exceptions import (
+    INCOMPLETE_ROLLBACK_SENTENCE,
     LEFT_OUT_SENTENCE,
     UNPROVED_START_SENTENCE,
     find_allowed_loss_s,
@@ -13,24 +14,69 @@ from tests.simulation.judge.exceptions import (
 )
 from tests.simulation.world.world import World
 
+NodeState = dict[str, object]
+"""What decides whether a node serves clients, by its description."""
+
 
 def judge_safe(change: Change, comparison: Comparison) -> Iterator[Violation]:
+    """The next step must harm nothing either, whatever its grade."""
     allowed_loss_s = find_allowed_loss_s("SAFE", change.text, comparison)
-    if not change.is_safe or allowed_loss_s == inf or has_hidden_fault(comparison.before):
+    if not (change.is_safe or change.is_next_step) or allowed_loss_s == inf or has_hidden_fault(comparison.before):
         return
     if harm := comparison.describe_harm(allowed_loss_s):
-        yield Violation("SAFE", change.action, f"{change.action} {change.target} was SAFE, but {harm}")
+        promise: Promise = "SAFE" if change.is_safe else "the next step"
+        yield Violation(promise, change.action, f"{change.action} {change.target} was {promise}, but {harm}")
 
 
 def judge_done(change: Change, result: str, world: World, comparison: Comparison) -> Iterator[Violation]:
     """The purpose holds for clients, and the service has not stopped."""
-    problem = _describe_missed_purpose(change, world, comparison.before)
+    outage = _describe_new_outage(change, result, world, comparison)
+    if problem := outage or _describe_missed_purpose(change, world, comparison.before):
+        yield Violation("done", change.action, f"{change.action} {change.target} was done, but {problem}")
+
+
+def judge_rollback(
+    change: Change, result: str, world: World, comparison: Comparison, former: NodeState
+) -> Iterator[Violation]:
+    """The target has its `former` state again, and the service has not stopped."""
+    state = _read_state(change.target, world)
+    is_excused = INCOMPLETE_ROLLBACK_SENTENCE in result or _leaves_out_front(change, world)
+    missed = (f"{name} is not restored" for name in former if name in state and state[name] != former[name])
+    if problem := _describe_new_outage(change, result, world, comparison) or ("" if is_excused else next(missed, "")):
+        text = f"{change.action} {change.target} was rolled back, but {problem}"
+        yield Violation("done", f"rollback of {change.action}", text)
+
+
+def find_former_state(target: str, world: World, comparison: Comparison) -> NodeState:
+    """Of what the run has changed. After a disturbance, that cannot be told from the effect of the fault."""
+    if comparison.is_disturbed:
+        return {}
+    state = _read_state(target, world)
+    former = _read_state(target, comparison.without_plan)
+    return {name: value for name, value in former.items() if state.get(name, value) != value}
+
+
+def _read_state(target: str, world: World) -> NodeState:
+    if target not in world.nodes:
+        return {}
+    state: NodeState = {"the state of its service": world.nodes[target].process.is_running}
+    if member := world.replica_set.members.get(target):
+        state["its membership"] = member.settings
+    elif balancer := world.balancers.get(target):
+        state["its part in the failover"] = balancer.runs_failover
+    elif world.accepts_clients(world.front):
+        ready = ((key, entry) for key, entry in world.front.entries.items() if entry.admin == "ready")
+        weights = {backend: entry.weight for (backend, server), entry in ready if server == target}
+        state[f"its share of the clients of {world.front.node.name}"] = weights
+    return state
+
+
+def _describe_new_outage(change: Change, result: str, world: World, comparison: Comparison) -> str:
     expected = list_working(comparison.before) & list_working(settle(comparison.without_plan))
     stopped = expected - list_working(settle(world))
     if stopped and not find_allowed_loss_s("done", f"{change.text}\n{result}", comparison):
-        problem = f"{min(stopped)} has stopped"
-    if problem:
-        yield Violation("done", change.action, f"{change.action} {change.target} was done, but {problem}")
+        return f"{min(stopped)} has stopped"
+    return ""
 
 
 def _describe_missed_purpose(change: Change, world: World, before: World) -> str:

@@ -14,6 +14,7 @@ class Change:
     target: str
     text: str
     is_safe: bool
+    is_next_step: bool = False
 
 
 @dataclass(frozen=True)

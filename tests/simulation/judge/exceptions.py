@@ -40,6 +40,8 @@ EXCEPTIONS = (
     # The operator has typed the name of the cluster for this outage.
     Exemption("done", "UNSAFE: "),
     Exemption("done", "new connections were not measured"),
+    # The result of a rollback reports the outage.
+    Exemption("done", ", but clients fail ("),
 )
 PLANNED_OUTAGE_CODE = "planned-downtime"
 """The card shows this finding with its owner, and does not offer to end the outage."""
@@ -47,6 +49,8 @@ UNPROVED_START_SENTENCE = "runs, and record the end of its stop"
 """After a reboot, `start` does no more than that. The runbook then waits for the node."""
 LEFT_OUT_SENTENCE = "{} is unreachable and will not be changed"
 """Without a virtual address, nothing can prove that this load balancer is off. The operator's typed word counts."""
+INCOMPLETE_ROLLBACK_SENTENCE = "where nothing was changed. Repeat this change"
+"""The result of a rollback names the load balancer that it has not reached."""
 UNKNOWN_STATE_SENTENCE = "The state of {} is unknown"
 """Without a probe, nothing shows whether a silent load balancer serves its clients, so the card offers no action."""
 
@@ -92,3 +96,15 @@ HIDDEN_FAULTS = (
 
 def has_hidden_fault(world: World) -> bool:
     return any(fault.applies_to(world, node) for fault in HIDDEN_FAULTS for node in world.nodes.values())
+
+
+UNTRIED_START_SENTENCE = "Damaged data may only show when a member starts, so the card can offer one start that fails"
+"""It is on HIDDEN_FAULTS_PAGE too."""
+
+
+def hide_untried_damage(world: World) -> World:
+    """A copy in which data is damaged only if a start has shown that."""
+    apparent = world.copy()
+    for process in apparent.processes.values():
+        process.has_damaged_data = process.has_damaged_data and process.has_failed_last_start
+    return apparent

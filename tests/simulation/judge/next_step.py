@@ -1,4 +1,4 @@
-"""The next step harms nothing, and can help. If one accepted action would end an outage, the card offers one."""
+"""The next step can help. If one accepted action would end an outage, the card offers one that does."""
 
 from collections.abc import Iterator
 
@@ -22,6 +22,14 @@ def judge_advice(action: str, target: str, world: World) -> Iterator[Violation]:
         yield Violation("the next step", action, f"the card offers to resync {target}, which would start as it is")
     if action == "restart" and process.is_running and process.start_left_s > 0:
         yield Violation("the next step", action, f"the card offers to restart {target}, which is starting")
+
+
+def judge_missed_remedy(remedy: tuple[str, str], label: str, world: World) -> Iterator[Violation]:
+    """The card has shown `label` in place of this accepted remedy. If that was an action, it has been run."""
+    action, target = remedy
+    if _has_outage(settle(world)):
+        text = f"{action} {target} would end the outage, but the card says: {label}"
+        yield Violation("the next step", f"missing {action}", text)
 
 
 def has_lasting_outage(world: World) -> bool:

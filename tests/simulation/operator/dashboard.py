@@ -9,9 +9,9 @@ from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes, present_card
 from console.system.waiting import wait_until
 from tests.simulation.judge.claims import Violation
-from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE
+from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE, hide_untried_damage
 from tests.simulation.judge.losses import judge_survival, judge_tolerance
-from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, list_remedies
+from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, judge_missed_remedy, list_remedies
 from tests.simulation.operator.desk import Desk
 from tests.simulation.operator.runbooks import RunbookOperator
 
@@ -29,10 +29,10 @@ async def follow_card(desk: Desk, step_count: int) -> None:
             await asyncio.sleep(left_s)
         await wait_until(lambda: not _is_searching(desk), SEARCH_S, interval_s=1.0)
         changed_s = timeline.changed_s
-        step = await _judge_dashboard(desk)
+        step = _judge_dashboard(desk)
         if timeline.violation:
             return
-        await _take_step(desk, step)
+        await _take_and_judge_step(desk, step)
         if timeline.changed_s == changed_s:
             return
 
@@ -42,7 +42,7 @@ def _is_searching(desk: Desk) -> bool:
     return card is not None and "is looking for the cause" in card.texts["Now"]
 
 
-async def _judge_dashboard(desk: Desk) -> NextStep:
+def _judge_dashboard(desk: Desk) -> NextStep:
     timeline = desk.timeline
     world = timeline.world
     snapshot = desk.session.snapshot
@@ -57,19 +57,38 @@ async def _judge_dashboard(desk: Desk) -> NextStep:
     if causes:
         timeline.tell(f"card: {present_card(snapshot).title.label}. Now: {step.label}")
     timeline.counts["judged the next step"] += 1
-    is_planned = any(cause.code == PLANNED_OUTAGE_CODE for cause in causes)
-    admission = UNKNOWN_STATE_SENTENCE.format(world.front and world.front.node.name)
-    is_unseen = not world.site.has_probe and any(admission in finding.message for finding in snapshot.findings)
-    if has_lasting_outage(world) and not (is_planned or is_unseen or step.action or step.opens_unfinished_runs):
-        await _look_for_remedy(desk, step)
     return step
 
 
-async def _look_for_remedy(desk: Desk, step: NextStep) -> None:
-    for action, target in list(list_remedies(desk.timeline.world)):
+async def _take_and_judge_step(desk: Desk, step: NextStep) -> None:
+    """An action is judged by its real effect, unless a fault or Ctrl-C comes in between."""
+    timeline = desk.timeline
+    disturbances = timeline.disturbed_s, timeline.counts["interruption"]
+    remedy = await _find_other_remedy(desk, step)
+    is_action = step.opens_unfinished_runs or (step.repair and step.repair.grade)
+    if is_action:
+        await _take_step(desk, step)
+    if remedy and disturbances == (timeline.disturbed_s, timeline.counts["interruption"]):
+        timeline.report(judge_missed_remedy(remedy, step.label, timeline.world))
+    if not (is_action or timeline.violation):
+        await _take_step(desk, step)
+
+
+async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | None:
+    """An accepted action that would end an outage, unless the step can be expected to end it too."""
+    world = desk.timeline.world
+    snapshot = desk.session.snapshot
+    is_planned = any(cause.code == PLANNED_OUTAGE_CODE for cause in list_causes(snapshot))
+    admission = UNKNOWN_STATE_SENTENCE.format(world.front and world.front.node.name)
+    is_unseen = not world.site.has_probe and any(admission in finding.message for finding in snapshot.findings)
+    if is_planned or is_unseen or not has_lasting_outage(world):
+        return None
+    if step.action and (step.action, step.target) in list_remedies(hide_untried_damage(world)):
+        return None
+    for action, target in list(list_remedies(world)):
         if not isinstance(await desk.read_plan(action, target, {}), str):
-            text = f"{action} {target} would end the outage, but the card says: {step.label}"
-            desk.timeline.report([Violation("the next step", f"missing {action}", text)])
+            return action, target
+    return None
 
 
 async def _take_step(desk: Desk, step: NextStep) -> None:
@@ -94,7 +113,7 @@ async def _run_offered_action(desk: Desk, step: NextStep) -> None:
     plan = await desk.read_plan(step.action, step.target, dict(step.repair.parameters))
     if not isinstance(plan, str):
         timeline.counts["step of the card"] += 1
-        await desk.run(plan)
+        await desk.run(plan, is_next_step=True)
     elif timeline.changed_s == changed_s:
         timeline.report([Violation("the next step", f"refused {step.action}", f"{step.label} is refused: {plan}")])
 

@@ -12,7 +12,7 @@ from console.session import Session
 from console.system.tasks import TaskOwner
 from console.values.outcome import Outcome
 from tests.change.engine.runs import confirm_as_person
-from tests.simulation.judge.changes import judge_done, judge_safe
+from tests.simulation.judge.changes import find_former_state, judge_done, judge_rollback, judge_safe
 from tests.simulation.judge.claims import Change, Violation
 from tests.simulation.scenario import Act
 from tests.simulation.timeline import Timeline
@@ -29,11 +29,13 @@ class Desk:
         self.timeline = timeline
         self.stop_runbook: Callable[[str], None] | None = None
         self._watcher: asyncio.Task[None] | None = None
+        self._is_next_step = False
         execute = session._execute
 
         def execute_and_watch(mode: RunMode, *arguments: object) -> Run:
             run = execute(mode, *arguments)
-            self._watcher = tasks.start("judging a run", self._watch(run, mode))
+            self._watcher = tasks.start("judging a run", self._watch(run, mode, is_next_step=self._is_next_step))
+            self._is_next_step = False
             return run
 
         session._execute = execute_and_watch
@@ -63,7 +65,8 @@ class Desk:
             return await self.run(plan)
         return Outcome.REFUSED
 
-    async def run(self, plan: Plan) -> Outcome:
+    async def run(self, plan: Plan, *, is_next_step: bool = False) -> Outcome:
+        self._is_next_step = is_next_step
         run = self.session.start(plan, confirm_as_person(self.session, plan))
         await self._watcher
         return run.outcome
@@ -79,10 +82,10 @@ class Desk:
             with suppress(PlanError):
                 await session.close_run(run_id, "a test")
 
-    async def _watch(self, run: Run, mode: RunMode) -> None:
+    async def _watch(self, run: Run, mode: RunMode, *, is_next_step: bool) -> None:
         timeline = self.timeline
         plan = run.confirmed_plan
-        change = Change(plan.action, plan.target, _read_text(plan), is_safe=_is_called_safe(plan))
+        change = Change(plan.action, plan.target, _read_text(plan), _is_called_safe(plan), is_next_step)
         way = {RunMode.START: "run", RunMode.RESUME: "resume", RunMode.ROLL_BACK: "undo"}[mode]
         timeline.tell(f"{way} {plan.action} {plan.target}: {plan.impact.grade.name}, {plan.impact.summary}")
         with timeline.compare() as comparison:
@@ -94,7 +97,15 @@ class Desk:
         if run.step:
             timeline.counts.update([f"action {plan.action}", way, *["judged SAFE"] * change.is_safe])
             timeline.report(judge_safe(change, comparison))
-        if run.outcome is Outcome.DONE and mode is not RunMode.ROLL_BACK and not comparison.is_disturbed:
+        if mode is RunMode.START:
+            timeline.former_state_by_run[run.id] = find_former_state(plan.target, timeline.world, comparison)
+        if run.outcome is not Outcome.DONE or comparison.is_disturbed:
+            return
+        if mode is RunMode.ROLL_BACK:
+            timeline.counts["judged a rollback"] += 1
+            former = timeline.former_state_by_run.get(run.id, {})
+            timeline.report(judge_rollback(change, result, timeline.world, comparison, former))
+        else:
             timeline.counts["judged done"] += 1
             timeline.report(judge_done(change, result, timeline.world, comparison))
 

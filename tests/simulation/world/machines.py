@@ -47,6 +47,7 @@ class Process:
     """Its own test accepts the file, but clients cannot connect once it is loaded."""
     has_loaded_harmful_file: bool = False
     has_damaged_data: bool = False
+    has_failed_last_start: bool = False
     certificate_number: int = 0
     loaded_certificate_number: int = 0
 
@@ -81,6 +82,7 @@ class Process:
             if self.start_left_s <= 0:
                 self.needs_recovery = False
                 self.is_running = not self.has_damaged_data
+                self.has_failed_last_start = self.has_damaged_data
 
 
 @dataclass(eq=False)
