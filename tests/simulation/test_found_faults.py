@@ -334,6 +334,11 @@ CASES = {
         [Fault("crash", "db2"), Fault("damaged data", "db1"), Wait(12), FollowCard(2)],
         "done: Start db2",
     ),
+    "sudo refuses on one of two stopped load balancers": (
+        Site(),
+        [Act("stop", "lb1"), Fault("sudo", "lb1"), Fault("crash", "lb2"), Wait(6), FollowCard(2)],
+        "done: Start lb2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

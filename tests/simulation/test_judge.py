@@ -19,8 +19,8 @@ from tests.simulation.judge.exceptions import (
     HIDDEN_FAULTS,
     HIDDEN_FAULTS_PAGE,
     HIDDEN_FAULTS_SENTENCE,
-    UNTRIED_START_SENTENCE,
-    hide_untried_damage,
+    UNTRIED_FAULT_SENTENCE,
+    hide_untried_faults,
 )
 from tests.simulation.judge.losses import judge_survival, judge_switch_off, judge_tolerance
 from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, list_remedies
@@ -132,7 +132,7 @@ def test_a_rollback_must_report_its_outage(result: str, is_violation: bool) -> N
 
 
 @pytest.mark.parametrize(
-    "sentence", [HIDDEN_FAULTS_SENTENCE, UNTRIED_START_SENTENCE, *(fault.sentence for fault in HIDDEN_FAULTS)]
+    "sentence", [HIDDEN_FAULTS_SENTENCE, UNTRIED_FAULT_SENTENCE, *(fault.sentence for fault in HIDDEN_FAULTS)]
 )
 def test_the_manual_names_each_hidden_fault(sentence: str) -> None:
     page = Path(__file__).parents[2] / HIDDEN_FAULTS_PAGE
@@ -141,10 +141,10 @@ def test_the_manual_names_each_hidden_fault(sentence: str) -> None:
 
 def test_damaged_data_excuses_only_the_first_start() -> None:
     world = make_world([Fault("crash", "db2"), Fault("damaged data", "db1")])
-    assert ("start", "db1") in list_remedies(hide_untried_damage(world))
+    assert ("start", "db1") in list_remedies(hide_untried_faults(world))
     intervene(world, "start", "db1")
     world.advance(5)
-    assert ("start", "db1") not in list_remedies(hide_untried_damage(world))
+    assert ("start", "db1") not in list_remedies(hide_untried_faults(world))
 
 
 def test_a_scenario_is_shrunk_to_what_it_needs() -> None:

@@ -98,13 +98,17 @@ def has_hidden_fault(world: World) -> bool:
     return any(fault.applies_to(world, node) for fault in HIDDEN_FAULTS for node in world.nodes.values())
 
 
-UNTRIED_START_SENTENCE = "Damaged data may only show when a member starts, so the card can offer one start that fails"
+UNTRIED_FAULT_SENTENCE = (
+    "Damaged data or a missing sudo rule may only show in a run, so the card can offer one step that fails"
+)
 """It is on HIDDEN_FAULTS_PAGE too."""
 
 
-def hide_untried_damage(world: World) -> World:
-    """A copy in which data is damaged only if a start has shown that."""
+def hide_untried_faults(world: World) -> World:
+    """A copy that has these two faults only where a run has met them."""
     apparent = world.copy()
     for process in apparent.processes.values():
         process.has_damaged_data = process.has_damaged_data and process.has_failed_last_start
+    for machine in apparent.machines.values():
+        machine.refuses_sudo = machine.refuses_sudo and machine.has_refused_command
     return apparent

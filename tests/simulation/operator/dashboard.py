@@ -9,7 +9,7 @@ from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes, present_card
 from console.system.waiting import wait_until
 from tests.simulation.judge.claims import Violation
-from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE, hide_untried_damage
+from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE, hide_untried_faults
 from tests.simulation.judge.losses import judge_survival, judge_tolerance
 from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, judge_missed_remedy, list_remedies
 from tests.simulation.operator.desk import Desk
@@ -83,7 +83,7 @@ async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | No
     is_unseen = not world.site.has_probe and any(admission in finding.message for finding in snapshot.findings)
     if is_planned or is_unseen or not has_lasting_outage(world):
         return None
-    if step.action and (step.action, step.target) in list_remedies(hide_untried_damage(world)):
+    if step.action and (step.action, step.target) in list_remedies(hide_untried_faults(world)):
         return None
     for action, target in list(list_remedies(world)):
         if not isinstance(await desk.read_plan(action, target, {}), str):

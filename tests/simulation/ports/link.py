@@ -68,6 +68,7 @@ async def send_to_host(node: Node) -> AsyncIterator[None]:
     """The block is the effect of the command."""
     await require_host(node)
     if node.machine.refuses_sudo:
+        node.machine.has_refused_command = True
         raise api.Refused("sudo: a password is required")
     yield
     _return_answer(node)

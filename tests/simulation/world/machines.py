@@ -21,6 +21,7 @@ class Machine:
     """Only the console's packets are lost."""
     loses_answers: bool = False
     refuses_sudo: bool = False
+    has_refused_command: bool = False
 
     @property
     def answers_console(self) -> bool:
