@@ -339,6 +339,11 @@ CASES = {
         [Act("stop", "lb1"), Fault("sudo", "lb1"), Fault("crash", "lb2"), Wait(6), FollowCard(2)],
         "done: Start lb2",
     ),
+    "a stopped arbiter is needed while a member recovers": (
+        Site(members="arbiter"),
+        [Act("stop", "db3"), Fault("dead machine", "db1"), Wait(6), Fault("slow start", "db2"), FollowCard()],
+        "run start db3",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -1,8 +1,8 @@
 """The node that an operator has taken out, and whose return ends the outage after a second fault.
 
 1. Its role is missing: there is no majority, no load balancer has the clients, or no server is in service.
-2. Another node with that role gives no sign of life, or is a load balancer that hangs or fails TLS. Otherwise it
-   might only share the fault of the others.
+2. Another node with that role gives no sign of life, is a member that may be recovering, or is a load balancer that
+   hangs or fails TLS. Otherwise it might only share the fault of the others.
 3. Its own machine answers.
 
 Example: pw1 is patched, and its load balancer is still out. When pw2 loses power, no load balancer has the clients.
@@ -17,6 +17,7 @@ from console.cluster.fault_tolerance.virtual_addresses import find_client_fault,
 from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.machines import gives_no_sign_of_life
 from console.cluster.findings.steps import suggest_action
+from console.cluster.repair.suspects import may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
 from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
 from console.values.reason import ReasonCode, classify
@@ -52,7 +53,7 @@ def _was_taken_out(snapshot: Snapshot, name: str) -> bool:
 def _is_lost(snapshot: Snapshot, name: str) -> bool:
     balancer = snapshot.find_balancer(name)
     is_silent_holder = balancer is not None and balancer.health is Health.UNKNOWN and has_clients(snapshot, balancer)
-    if _is_untrusted(snapshot, name):
+    if _is_untrusted(snapshot, name) or may_be_recovering(name, snapshot):
         return True
     return gives_no_sign_of_life(snapshot, name) or bool(is_silent_holder and has_failing_client_probe(name, snapshot))
 
