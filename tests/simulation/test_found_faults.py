@@ -329,6 +329,21 @@ CASES = {
         ],
         "run `ready app1` first",
     ),
+    "one of two stopped members has damaged data": (
+        Site(),
+        [Fault("crash", "db2"), Fault("damaged data", "db1"), Wait(12), FollowCard(2)],
+        "done: Start db2",
+    ),
+    "sudo refuses on one of two stopped load balancers": (
+        Site(),
+        [Act("stop", "lb1"), Fault("sudo", "lb1"), Fault("crash", "lb2"), Wait(6), FollowCard(2)],
+        "done: Start lb2",
+    ),
+    "a stopped arbiter is needed while a member recovers": (
+        Site(members="arbiter"),
+        [Act("stop", "db3"), Fault("dead machine", "db1"), Wait(6), Fault("slow start", "db2"), FollowCard()],
+        "run start db3",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],
@@ -343,3 +358,15 @@ def test_the_promise_now_holds(site: Site, events: list[Event], text: str) -> No
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story
     assert text in story
+
+
+def test_the_rollback_of_a_decommission_names_a_way_on_that_works() -> None:
+    runbook = FollowRunbook("decommission", {"server": "app1", "member": "db3"})
+    events = [Interrupt(6), runbook, Recover(rolls_back=True), Wait(6), Recover()]
+    timeline = play(Scenario(Site(), events))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert "set `spare = true`" in story
+    assert story.endswith("the runbook has finished"), story
+    assert timeline.world.replica_set.members["db3"].is_electable
+    assert timeline.world.has_clients(timeline.world.nodes["app1"])

@@ -21,6 +21,7 @@ class Machine:
     """Only the console's packets are lost."""
     loses_answers: bool = False
     refuses_sudo: bool = False
+    has_refused_command: bool = False
 
     @property
     def answers_console(self) -> bool:
@@ -47,6 +48,7 @@ class Process:
     """Its own test accepts the file, but clients cannot connect once it is loaded."""
     has_loaded_harmful_file: bool = False
     has_damaged_data: bool = False
+    has_failed_last_start: bool = False
     certificate_number: int = 0
     loaded_certificate_number: int = 0
 
@@ -81,6 +83,7 @@ class Process:
             if self.start_left_s <= 0:
                 self.needs_recovery = False
                 self.is_running = not self.has_damaged_data
+                self.has_failed_last_start = self.has_damaged_data
 
 
 @dataclass(eq=False)
