@@ -26,10 +26,7 @@ from console.cluster.findings.finding import (
     make_warning,
     register_diagnosis,
 )
-from console.cluster.findings.network import (
-    is_faulty_for_balancers,
-    suggest_checking_path_to_servers,
-)
+from console.cluster.findings.network import is_faulty_for_balancers, suggest_checking_path_to_servers
 from console.cluster.findings.pools import explain_disabled_entries, find_differing_values, join_backend_names
 from console.cluster.findings.steps import (
     find_working_balancer,

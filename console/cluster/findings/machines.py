@@ -46,12 +46,7 @@ from console.cluster.snapshot import (
     SuccessState,
 )
 from console.cluster.snapshot.cluster import PlannedStop
-from console.cluster.snapshot.machines import (
-    MachineNodes,
-    describe_node,
-    find_machine,
-    list_shared_machines,
-)
+from console.cluster.snapshot.machines import MachineNodes, describe_node, find_machine, list_shared_machines
 from console.cluster.text import join_names
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify

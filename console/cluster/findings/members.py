@@ -17,9 +17,7 @@ from console.cluster.findings.finding import (
     make_warning,
     register_diagnosis,
 )
-from console.cluster.findings.network import (
-    suggest_checking_path_to_members,
-)
+from console.cluster.findings.network import suggest_checking_path_to_members
 from console.cluster.findings.replica_set import MAX_RECENT_FAILURES, RECENT_PERIOD_TEXT, find_peers_that_reach_member
 from console.cluster.findings.steps import (
     suggest_checking_member,

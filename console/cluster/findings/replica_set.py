@@ -24,9 +24,7 @@ from console.cluster.findings.finding import (
     make_warning,
     register_diagnosis,
 )
-from console.cluster.findings.network import (
-    suggest_checking_path_to_members,
-)
+from console.cluster.findings.network import suggest_checking_path_to_members
 from console.cluster.findings.steps import suggest_ending_freezes, suggest_login_fix, suggest_majority_recovery
 from console.cluster.service.visibility import has_unread_voter
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot

@@ -33,23 +33,10 @@ from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
 from console.cluster.repair.detours import list_detours, list_servers_to_add
-from console.cluster.repair.measured_causes import (
-    find_outside_cause,
-    find_wrong_listener,
-    lacks_workers,
-)
+from console.cluster.repair.measured_causes import find_outside_cause, find_wrong_listener, lacks_workers
 from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
-from console.cluster.snapshot import (
-    AppServer,
-    Balancer,
-    Finding,
-    Health,
-    Member,
-    ServiceState,
-    Severity,
-    Snapshot,
-)
+from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, ServiceState, Severity, Snapshot
 from console.cluster.snapshot.evidence import Evidence, HostFact
 
 STALLED_SESSIONS_DEADLINE = "10s"

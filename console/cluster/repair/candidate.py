@@ -2,9 +2,7 @@
 
 from enum import Enum, auto
 
-from console.cluster.repair.measured_causes import (
-    Correction,
-)
+from console.cluster.repair.measured_causes import Correction
 from console.values.immutable import Immutable
 
 MAX_PLANNED_NODES = 3

@@ -8,13 +8,7 @@ from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addre
 from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
 from console.cluster.findings.history import ELECTION_CODE
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
-from console.cluster.snapshot import (
-    Admin,
-    Finding,
-    Health,
-    Severity,
-    Snapshot,
-)
+from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
 
 

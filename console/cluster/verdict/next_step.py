@@ -2,10 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.findings.finding import (
-    NextStep,
-    affects_verdict,
-)
+from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP
 from console.cluster.repair.needed_return import suggest_needed_return
 from console.cluster.repair.own_step import propose_step
