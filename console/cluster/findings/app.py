@@ -65,14 +65,13 @@ def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
             planned = bool(server.entries) and all(entry.admin is Admin.MAINT for entry in server.entries)
             state = " in maintenance" if planned else ""
             text = f"{server.name} fails its own health check{state}: {get_reason(server)}"
-            yield (make_info if planned else make_warning)(server.name, f"{text}.", title=text)
+            yield (make_info if planned else make_warning)(server.name, title=text)
 
 
 @register_diagnosis(
     "server-unknown",
     title="The health of {subject} is unknown",
     incident=IncidentText("{} did not answer", Precision.SILENCE),
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.SERVER,
     step=(suggest_start, suggest_checking_path_to_servers, READ_ERRORS_STEP),
     advice="read its errors; if only this machine gets no answer, check `[health]` and the network",
@@ -83,8 +82,7 @@ def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """The server does not answer this console's health check."""
     for server in snapshot.app_servers:
         if server.health is Health.UNKNOWN and not is_not_read_yet(server) and not _is_down(server):
-            title = f"The health of {server.name} is unknown: {get_reason(server)}"
-            yield make_warning(server.name, f"{title}.", title=title)
+            yield make_warning(server.name, title=f"The health of {server.name} is unknown: {get_reason(server)}")
 
 
 @register_diagnosis(
@@ -99,14 +97,12 @@ def detect_all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No application server answers this console's health check, although some may still serve clients."""
     servers = snapshot.app_servers
     if servers and all(map(is_unresponsive, servers)) and not all(map(is_faulty_for_balancers, servers)):
-        title = f"No application server can be read: {get_reason(servers[0])}"
-        yield make_critical(snapshot.cluster, f"{title}.", title=title)
+        yield make_critical(snapshot.cluster, title=f"No application server can be read: {get_reason(servers[0])}")
 
 
 @register_diagnosis(
     "opinions-differ",
     title="The health checks of {subject} disagree",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.ANSWERS,
     step=(suggest_health_path_fix, "find out why the health checks of {hosts} disagree"),
     advice="read the errors of both, and compare the two checks",
@@ -163,7 +159,6 @@ def detect_unresolved_server(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "server-state-inherited",
     title="{subject} follows a server that is out of service",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.SERVER,
     step="enable the server that {subject} tracks",
     advice="enable the server that it tracks",
@@ -223,7 +218,6 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "server-not-in-pool",
     title="{subject} is in no backend of a load balancer",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.SERVER,
     advice="`add-server SERVER`, or mark it `spare = true`. If it was removed for good: `config update SERVER`",
     scope=DiagnosisScope.SERVER,
@@ -303,7 +297,6 @@ def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
 @register_diagnosis(
     "last-serving-server",
     title="{subject} is the only server in service",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.POOL,
     step=(suggest_restoring_server, "repair another server before you change {hosts}"),
     advice="bring another one back before you change this one",

@@ -36,8 +36,7 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if balancer.health is Health.DOWN:
             report = make_critical if none_up or has_failing_client_probe(balancer.name, snapshot) else make_warning
-            title = f"{balancer.name} is down: {get_reason(balancer)}"
-            yield report(balancer.name, f"{title}.", title=title)
+            yield report(balancer.name, title=f"{balancer.name} is down: {get_reason(balancer)}")
 
 
 @register_diagnosis(
@@ -62,7 +61,7 @@ def detect_balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
             text = f"The state of {balancer.name} is unknown: {get_reason(balancer)}"
             is_holder = balancer.failover and balancer.failover.is_known and balancer.failover.held_addresses
             is_critical = none_up or (is_holder and has_failing_client_probe(balancer.name, snapshot))
-            yield (make_critical if is_critical else make_warning)(balancer.name, f"{text}.", title=text)
+            yield (make_critical if is_critical else make_warning)(balancer.name, title=text)
 
 
 @register_diagnosis(

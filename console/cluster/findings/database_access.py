@@ -11,18 +11,17 @@ from console.cluster.fault_tolerance.database_access import (
     list_servers_with_clients,
     name_servers,
 )
-from console.cluster.findings.finding import DiagnosisScope, FindingRank, register_diagnosis
+from console.cluster.findings.finding import FindingRank, register_requirement
 from console.cluster.snapshot import Finding, Severity, Snapshot
 
 DOCS_SECTION_TITLE = "Requirements"
 
 
-@register_diagnosis(
+@register_requirement(
     "server-cannot-reach-member",
     title="An application server cannot reach a member",
     warning=FindingRank.NOT_FAULT_TOLERANT + 1,
     step="correct DNS, /etc/hosts or the firewall",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_broken_paths(snapshot: Snapshot) -> Iterator[Finding]:
     """On an application server, the name of a member does not resolve, or its port does not answer."""
@@ -31,12 +30,11 @@ def detect_broken_paths(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _report(faults, "{servers} {fault}: requests can wait for such a member, and fail if it is Primary.")
 
 
-@register_diagnosis(
+@register_requirement(
     "connection-string-one-member",
     title="A connection string names only one member",
     warning=FindingRank.NOT_FAULT_TOLERANT + 2,
     step="add all members and the name of the set to the string",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_single_members(snapshot: Snapshot) -> Iterator[Finding]:
     """The application's connection string names only one of several members."""
@@ -45,12 +43,11 @@ def detect_single_members(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _report(faults, "The connection string on {servers} names only {fault}: requests fail without it.")
 
 
-@register_diagnosis(
+@register_requirement(
     "connection-string-does-not-wait",
     title="Requests do not wait for a new Primary",
     info=FindingRank.NOT_FAULT_TOLERANT + 3,
     step="add the option to the connection string",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_missing_options(snapshot: Snapshot) -> Iterator[Finding]:
     """The application's driver needs an option to wait for a new Primary, and its connection string lacks it."""
@@ -59,12 +56,11 @@ def detect_missing_options(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _report(faults, template, Severity.INFO)
 
 
-@register_diagnosis(
+@register_requirement(
     "database-access-not-checked",
     title="A server's access to the database was not checked",
     info=FindingRank.NOTICE,
     step="run `watchkeeper config test` and `config roles`",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_unchecked_access(snapshot: Snapshot) -> Iterator[Finding]:
     """The console cannot test whether a server reaches the members, or cannot read its connection string."""

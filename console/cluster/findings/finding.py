@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum, IntEnum, auto
-from functools import wraps
+from functools import partial, wraps
 from typing import Literal, ParamSpec
 
 from msgspec.structs import replace
@@ -170,7 +170,9 @@ def register_diagnosis(
 ) -> Callable[[Callable[DetectorParams, Iterator[Finding]]], Callable[DetectorParams, Iterator[Finding]]]:
     """Declare a finding at the function that detects it, with a rank for each severity that it can have.
 
+    Without any rank, it is a warning about lost redundancy.
     `title`: at most 60 characters, with `{subject}`. A single finding may have one with measured values in its place.
+    That one is also its message, if it has no other.
     `incident`: only a finding with this text, and with a layer, is a part of an incident.
     `layer`: only a finding with a layer can be a cause or a consequence of another one.
     `step`: what it proposes to `console/cluster/repair`; of several, the first that applies. An instruction may have
@@ -179,13 +181,14 @@ def register_diagnosis(
     `is_based_on_timeouts`: missing answers can cause it, so it is left out while this console is starved or suspended.
     """
     ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
+    rank_by_severity = {severity: rank for severity, rank in ranks.items() if rank is not None}
     steps = step if isinstance(step, tuple) else (step,)
 
     def declare(function: Callable[DetectorParams, Iterator[Finding]]) -> Callable[DetectorParams, Iterator[Finding]]:
         @wraps(function)
         def detect(*args: DetectorParams.args, **kwargs: DetectorParams.kwargs) -> Iterator[Finding]:
             for finding in function(*args, **kwargs):
-                yield replace(finding, code=code)
+                yield replace(finding, code=code, message=finding.message or f"{finding.title}.")
 
         if code in FINDING_TYPES:
             raise ValueError(f"the finding {code} is declared twice")
@@ -193,7 +196,7 @@ def register_diagnosis(
             code=code,
             title=title,
             incident=incident,
-            rank_by_severity={severity: rank for severity, rank in ranks.items() if rank is not None},
+            rank_by_severity=rank_by_severity or {Severity.WARNING: FindingRank.REDUNDANCY},
             layer=layer,
             steps=steps,
             advice=advice or str(steps[-1]).replace("{subject}", "it"),
@@ -204,6 +207,9 @@ def register_diagnosis(
         return detect
 
     return declare
+
+
+register_requirement = partial(register_diagnosis, scope=DiagnosisScope.REQUIREMENT)
 
 
 def run_diagnoses(scope: DiagnosisScope, snapshot: Snapshot) -> list[Finding]:
@@ -221,19 +227,19 @@ def run_diagnoses(scope: DiagnosisScope, snapshot: Snapshot) -> list[Finding]:
     return findings
 
 
-def make_critical(subject: str, message: str, action: str = "", *, title: str = "") -> Finding:
+def make_critical(subject: str, message: str = "", action: str = "", *, title: str = "") -> Finding:
     """Requests or writes fail, or data is at risk."""
     return Finding(
         code="", severity=Severity.CRITICAL, subject=subject, message=message, fix_action=action, title=title
     )
 
 
-def make_warning(subject: str, message: str, action: str = "", *, title: str = "") -> Finding:
+def make_warning(subject: str, message: str = "", action: str = "", *, title: str = "") -> Finding:
     """Redundancy is lost, or a fault needs attention soon."""
     return Finding(code="", severity=Severity.WARNING, subject=subject, message=message, fix_action=action, title=title)
 
 
-def make_info(subject: str, message: str, action: str = "", *, title: str = "") -> Finding:
+def make_info(subject: str, message: str = "", action: str = "", *, title: str = "") -> Finding:
     """No redundancy is lost."""
     return Finding(code="", severity=Severity.INFO, subject=subject, message=message, fix_action=action, title=title)
 

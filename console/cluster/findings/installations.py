@@ -4,12 +4,12 @@ from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.installations import join_server_names, list_differences
 from console.cluster.findings.finding import (
-    DiagnosisScope,
     FindingRank,
     make_critical,
     make_info,
     make_warning,
     register_diagnosis,
+    register_requirement,
 )
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.installation import ComparedItemKind
@@ -47,12 +47,11 @@ def detect_file_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
             )
 
 
-@register_diagnosis(
+@register_requirement(
     "server-files-not-checked",
     title="Some files of {subject} were not checked",
     info=FindingRank.NOTICE + 1,
     step="check [application], and run `watchkeeper config roles`",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_unreadable_files(snapshot: Snapshot) -> Iterator[Finding]:
     """A file that must be equal on all servers cannot be read."""

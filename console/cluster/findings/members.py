@@ -82,7 +82,6 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
     "member-unreachable",
     title="{subject} is unreachable from here",
     incident=IncidentText("{} did not answer this console", Precision.SILENCE),
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step=(suggest_checking_path_to_members, READ_ERRORS_STEP),
     advice="read its errors; if it has none, check the network and firewall from here",
@@ -104,7 +103,6 @@ def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
     "member-unknown",
     title="The state of {subject} is unknown",
     incident=IncidentText("{} did not answer", Precision.SILENCE),
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step=(suggest_login_fix, suggest_start, "check the host of {subject}"),
     advice="check the host",
@@ -123,7 +121,6 @@ def detect_member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "member-not-serving",
     title="{subject} serves no clients",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step="wait; if it lasts, read the log of {subject}",
     advice="wait; look at its log if it lasts",
@@ -147,7 +144,6 @@ def detect_member_not_serving(snapshot: Snapshot) -> Iterator[Finding]:
     "member-too-stale",
     title="{subject} is too stale to catch up",
     incident=IncidentText("{} fell too far behind"),
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step=(suggest_resync, "resync {subject}"),
     advice="`resync MEMBER`",
@@ -182,7 +178,6 @@ def detect_initial_sync(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "member-lagging",
     title="{subject} is behind the Primary",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step=READ_ERRORS_STEP,
 )
@@ -193,14 +188,13 @@ def detect_lagging_member(snapshot: Snapshot) -> Iterator[Finding]:
         behind = member.health is Health.UP and member.lag_s is not None and member.lag_s > limit_s
         if behind and not (member.too_stale or member.backup_lock or describe_hung_storage(snapshot.replica_set)):
             text = f"{member.name} is {member.lag_s:.0f} s behind the Primary (limit {limit_s:.0f} s)"
-            yield make_warning(member.name, f"{text}.", title=text)
+            yield make_warning(member.name, title=text)
 
 
 @register_diagnosis(
     "member-silent",
     title="{subject} may have stopped answering",
     incident=IncidentText("{} stopped answering", Precision.SILENCE),
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step="check the host of {subject}",
     advice="check the host; it may hang",
@@ -239,7 +233,6 @@ def detect_wrong_key(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "member-restarting",
     title="{subject} keeps restarting",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.MEMBER,
     step=READ_ERRORS_STEP,
 )

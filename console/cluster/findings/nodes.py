@@ -40,15 +40,13 @@ def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
     unknown = (node for node in snapshot.nodes if node.has_shell and node.health is Health.UNKNOWN)
     for node in keep_one_per_machine(node for node in unknown if not is_not_read_yet(node)):
-        title = f"The state of the host of {node.name} is unknown: {get_reason(node)}"
-        yield make_info(node.name, f"{title}.", title=title)
+        yield make_info(node.name, title=f"The state of the host of {node.name} is unknown: {get_reason(node)}")
 
 
 @register_diagnosis(
     "host-down",
     title="The host of {subject} is down",
     incident=IncidentText("the host of {} failed"),
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.HOST,
     step="check the host of {subject}",
     advice="check the host",
@@ -56,8 +54,7 @@ def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
     """The host is down."""
     for node in keep_one_per_machine(node for node in snapshot.nodes if node.health is Health.DOWN):
-        title = f"The host of {node.name} is down: {get_reason(node)}"
-        yield make_warning(node.name, f"{title}.", title=title)
+        yield make_warning(node.name, title=f"The host of {node.name} is down: {get_reason(node)}")
 
 
 @register_diagnosis(

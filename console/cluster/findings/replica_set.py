@@ -69,7 +69,6 @@ def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "elections-repeated",
     title="The Primary was lost several times",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.WRITES,
     step=READ_ERRORS_STEP,
 )
@@ -105,7 +104,7 @@ def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     if replica_set.members and all_read and replica_set.has_primary is None:
         text = f"The Primary is unknown: {explain_unknown_primary(replica_set)}"
         elsewhere = any(member.believes_primary for member in list_reachable_members(replica_set))
-        yield (make_warning if elsewhere else make_critical)(replica_set.title, f"{text}.", title=text)
+        yield (make_warning if elsewhere else make_critical)(replica_set.title, title=text)
 
 
 @register_diagnosis(
@@ -190,7 +189,6 @@ def detect_no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "terms-differ",
     title="Members are in different election terms",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.WRITES,
     step="wait 10 s, then read the members' logs",
     advice="normal for seconds after an election; otherwise read the members' logs",
@@ -206,7 +204,6 @@ def detect_term_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "configs-differ",
     title="Members have different versions of the configuration",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.WRITES,
     step="wait 10 s, then read the members' logs",
     advice="normal for seconds after a reconfiguration; otherwise read the members' logs",
@@ -223,7 +220,6 @@ def detect_config_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "primaries-differ",
     title="Members disagree on which member is Primary",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.WRITES,
     step="wait 10 s, then read the members' logs",
     advice="normal for seconds after an election; otherwise read the members' logs",

@@ -9,7 +9,7 @@ from console.cluster.findings.finding import (
     NextStep,
     make_info,
     make_warning,
-    register_diagnosis,
+    register_requirement,
     run_diagnoses,
     sort_findings,
 )
@@ -31,12 +31,11 @@ def check_requirements(snapshot: Snapshot) -> tuple[Finding, ...]:
     return sort_findings(mark_if_accepted(finding, snapshot) for finding in unmet)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-app-servers",
     title="There are too few application servers",
     warning=FindingRank.NOT_FAULT_TOLERANT + 30,
     step=(suggest_adding_server, "add an application server"),
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
     """Fewer than two application servers are behind a load balancer."""
@@ -47,12 +46,11 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-balancers",
     title="There are too few load balancers",
     warning=FindingRank.NOT_FAULT_TOLERANT + 40,
     step="add a load balancer",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
     """There are fewer than two load balancers. One alone is a single point of failure."""
@@ -62,12 +60,11 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-members",
     title="There are too few voting members with data",
     warning=FindingRank.NOT_FAULT_TOLERANT + 20,
     step=(suggest_adding_member, "add a member"),
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
     """Fewer than three voting members hold the data."""
@@ -77,12 +74,11 @@ def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.replica_set.title, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-machines",
     title="The {subject} are on too few machines",
     warning=FindingRank.NOT_FAULT_TOLERANT + 45,
     step="move one of the {subject} to another machine",
-    scope=DiagnosisScope.REQUIREMENT,
     advice="move one of them to another machine",
 )
 def detect_too_few_machines(snapshot: Snapshot) -> Iterator[Finding]:
@@ -102,12 +98,11 @@ def _check_machine_count(snapshot: Snapshot, tier: str, names: Sequence[str], mi
         yield make_warning(tier, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-odd-votes",
     title="The number of votes is even",
     warning=FindingRank.NOT_FAULT_TOLERANT + 70,
     step="add a member, or remove one",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_even_voter_count(snapshot: Snapshot) -> Iterator[Finding]:
     """The number of votes is even, so a network split can leave two halves without a majority."""
@@ -117,12 +112,11 @@ def detect_even_voter_count(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.replica_set.title, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-no-arbiter",
     title="{subject} is an arbiter: it votes but holds no data",
     warning=FindingRank.NOT_FAULT_TOLERANT + 10,
     step="replace {subject} with a full member",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
     """The replica set has an arbiter in place of a member that holds the data."""
@@ -132,12 +126,11 @@ def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
             yield make_warning(member.name, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-domains",
     title="Some nodes have no failure domain",
     warning=FindingRank.NOT_FAULT_TOLERANT + 100,
     step="add `domain` to the nodes in the cluster file",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
     """A node has no failure domain in the cluster file."""
@@ -148,12 +141,11 @@ def detect_missing_failure_domains(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-separate-domains",
     title="Several nodes are in one failure domain",
     warning=FindingRank.NOT_FAULT_TOLERANT + 60,
     step="move nodes to other failure domains",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_shared_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """Several members share a failure domain, or all application servers are in the same one."""
@@ -167,12 +159,11 @@ def detect_shared_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(snapshot.cluster, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-domain-loss",
     title="Writes would stop if {subject} failed",
     warning=FindingRank.NOT_FAULT_TOLERANT + 50,
     step="move a member out of {subject}",
-    scope=DiagnosisScope.REQUIREMENT,
     advice="move a member to another failure domain",
 )
 def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
@@ -188,12 +179,11 @@ def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_warning(domain, text)
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-health-check",
     title="{subject} has no health check",
     warning=FindingRank.NOT_FAULT_TOLERANT + 80,
     step="add a health check for {subject} to the load balancer",
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer has no health check for one of its servers."""
@@ -202,13 +192,12 @@ def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
             yield make_warning(server.name, f"{server.name} has no health check in {join_backend_names(unchecked)}.")
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-check-of-body",
     title="Load balancers may check only the status of {subject}",
     warning=FindingRank.NOT_FAULT_TOLERANT + 90,
     info=FindingRank.NOTICE + 2,
     step="add `http-check expect string TEXT` to the backends of {subject}",
-    scope=DiagnosisScope.REQUIREMENT,
     advice="in HAProxy, add `http-check expect string TEXT` with a text that only a healthy answer has",
 )
 def detect_check_ignoring_body(snapshot: Snapshot) -> Iterator[Finding]:
@@ -235,12 +224,11 @@ def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
     return None if configured else NextStep(label="add a [shell] table to the cluster file")
 
 
-@register_diagnosis(
+@register_requirement(
     "requires-monitoring",
     title="This console cannot read every host",
     info=FindingRank.NOTICE + 2,
     step=(_suggest_adding_shell, "test the SSH connections"),
-    scope=DiagnosisScope.REQUIREMENT,
 )
 def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """There is a host that this console cannot read."""

@@ -9,14 +9,7 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 
 from console.cluster.findings.cause_graph import Explanation
-from console.cluster.findings.finding import (
-    DiagnosisScope,
-    FindingRank,
-    Layer,
-    affects_verdict,
-    make_warning,
-    register_diagnosis,
-)
+from console.cluster.findings.finding import DiagnosisScope, Layer, affects_verdict, make_warning, register_diagnosis
 from console.cluster.findings.steps import UNREPAIRED_CODE, suggest_start
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Snapshot
 from console.cluster.snapshot.outcomes import add_up
@@ -39,7 +32,6 @@ def find_own_fault(snapshot: Snapshot, name: str) -> str:
 @register_diagnosis(
     UNREPAIRED_CODE,
     title="{subject} is out of service because it failed",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.SERVER,
     step=(suggest_start, "repair {subject}, then make it ready"),
     advice="restart or correct it, then `ready SERVER`",
@@ -48,8 +40,7 @@ def find_own_fault(snapshot: Snapshot, name: str) -> str:
 def report_unrepaired_server(server: AppServer, fault: str) -> Iterator[Finding]:
     """The server was taken out of service while it failed, and has not been seen to work since."""
     state = "drained" if Admin.DRAIN in server.admin_states else "in maintenance"
-    title = f"{server.name} is {state} because it failed its {fault}"
-    yield make_warning(server.name, f"{title}.", title=title)
+    yield make_warning(server.name, title=f"{server.name} is {state} because it failed its {fault}")
 
 
 class UnrepairedServerTracker:

@@ -51,7 +51,6 @@ def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "address-held-elsewhere",
     title="A load balancer outside the cluster file has {subject}",
-    warning=FindingRank.REDUNDANCY,
     step="run `watchkeeper config add-balancer HOST`",
 )
 def detect_address_on_unlisted_host(snapshot: Snapshot) -> Iterator[Finding]:
@@ -154,7 +153,6 @@ def detect_failing_standby(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "failover-unavailable",
     title="{subject} cannot take over a virtual address",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.BALANCER,
     step="check the interfaces and scripts that {subject} tracks",
     advice="`start BALANCER`; after a fault, repair what keepalived tracks",
@@ -181,7 +179,6 @@ def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "failover-check-failing",
     title="A failover check fails on {subject}",
-    warning=FindingRank.REDUNDANCY,
     layer=Layer.BALANCER,
     step="run that check on {subject}, and correct it",
     advice="run the script of the check on that host, and correct it",

@@ -130,7 +130,7 @@ def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     "writes-recovering",
     title="{subject} is storing the writes that have waited",
     critical=FindingRank.OUTAGE,
-    step=lambda *_: NextStep(label="wait a few seconds", is_final=True),
+    step=NextStep(label="wait a few seconds", is_final=True),
     advice="wait a few seconds",
 )
 def detect_write_backlog(snapshot: Snapshot) -> Iterator[Finding]:
