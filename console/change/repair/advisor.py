@@ -218,7 +218,7 @@ class RepairAdvisor:
             for run in self._monitor.team.list_runs()
             for change in run.all_changes
         }
-        recent = (attempt for attempt in (shared | self._own_attempts).values() if attempt.at > self._healthy_at)
+        recent = [attempt for attempt in (shared | self._own_attempts).values() if attempt.at > self._healthy_at]
         unhealthy = {name for name, at in self._unhealthy_at.items() if abs(snapshot.at - at) < SETTLING_TIME}
         recovered = unhealthy - _list_unhealthy_nodes(snapshot)
         awaited = {

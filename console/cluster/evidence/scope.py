@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from itertools import islice
 
 from console.cluster.fault_tolerance.balancer_clients import is_standby
-from console.cluster.findings.finding import Layer, get_layer
+from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 from console.values.immutable import Immutable
@@ -39,7 +39,7 @@ def choose_scope(finding: Finding, snapshot: Snapshot) -> Scope:
     name = finding.subject
     layer = get_layer(finding)
     is_member = snapshot.find_member(name) is not None
-    is_about_database = layer in (Layer.MEMBER, Layer.MAJORITY, Layer.WRITES)
+    is_about_database = layer in DATABASE_LAYERS
     if is_about_database and not is_member:
         members = _list_important_members(snapshot, with_secondaries=True)
         return Scope(affected=_take_sample(members), unasked_count=len(members[MAX_NODES_PER_TIER:]))

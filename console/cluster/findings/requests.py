@@ -161,11 +161,6 @@ def detect_saturated_pool(snapshot: Snapshot) -> Iterator[Finding]:
                 yield report(f"{balancer.name}/{backend.name}", f"{title}: {evidence}{effect}.", title=title)
 
 
-def _suggest_checking_only_balancer(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """Servers that fail in turns work for a moment through one load balancer or the other."""
-    return None if finding.nodes else suggest_checking_balancer(finding, snapshot)
-
-
 @register_diagnosis(
     "requests-failing",
     title="Requests fail in {subject}",
@@ -173,7 +168,7 @@ def _suggest_checking_only_balancer(finding: Finding, snapshot: Snapshot) -> Nex
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
     layer=Layer.POOL,
-    step=(_suggest_checking_only_balancer, READ_ERRORS_STEP),
+    step=(suggest_checking_balancer, READ_ERRORS_STEP),
 )
 def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
     """Requests fail in a backend or a frontend, and the failures do not come from one particular server.

@@ -6,6 +6,7 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, 
 from console.values.identity_cache import cache_by_identity
 
 ClusterComponent = AppServer | Balancer | Member | Node
+TIERS = ("app", "balancer", "replica_set", "node")
 HEALTH_CHECK_FINDING_CODES = ("server-down", "opinions-differ")
 """Other findings on an application server come from the load balancers."""
 HOST_FINDING_CODES = ("machine-silent", "host-down", "disk-nearly-full", "data-disk-full")
@@ -30,7 +31,7 @@ def is_finding_source_unreadable(code: str, subject: str, snapshot: Snapshot) ->
     if subject == replica_set.title and replica_set.members and replica_set.has_primary is None:
         return True
     name = subject.partition("/")[0]
-    return any(_is_unreadable(parts.get((tier, name)), code) for tier in ("app", "balancer", "replica_set", "node"))
+    return any(_is_unreadable(parts.get((tier, name)), code) for tier in TIERS)
 
 
 def _is_unreadable(part: ClusterComponent | None, code: str) -> bool:

@@ -75,18 +75,13 @@ def suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
     return NextStep(label=f"run `rs.freeze(0)` on {names}; if no election follows, read their logs")
 
 
-def suggest_starting_voter(_: Finding, snapshot: Snapshot) -> NextStep | None:
-    """Start a stopped member that has a vote."""
-    return suggest_starting_any_node(snapshot, list_lost_voters(snapshot))
-
-
 def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member; if the others are lost, force a new majority."""
     if snapshot.replica_set.is_known and not snapshot.replica_set.votes:
         return NextStep(label="run `rs.initiate()` on one member")
-    if step := suggest_starting_voter(finding, snapshot):
-        return step
     lost = list_lost_voters(snapshot)
+    if step := suggest_starting_any_node(snapshot, lost):
+        return step
     nodes = (
         node for node in map(snapshot.find_node, lost) if node and (node.health is Health.UP or not node.has_shell)
     )
@@ -170,6 +165,8 @@ def does_probe_allow_blame(suspect: Balancer, other: Balancer, snapshot: Snapsho
 
 def suggest_checking_balancer(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Look at the load balancer, if the same servers work through another one."""
+    if finding.nodes:
+        return None  # servers that fail in turns work for a moment through one load balancer or the other
     label = f"check the errors and the configuration of {finding.subject.partition('/')[0]}"
     return NextStep(label=label, view="logs") if find_working_balancer(finding.subject, snapshot) else None
 

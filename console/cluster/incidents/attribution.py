@@ -60,7 +60,7 @@ def _list_with_same_cause(problem: Problem, incidents: Collection[Incident], sna
         roots["requests-interrupted", snapshot.cluster] = roots[outage.key]
     key = problem.code, problem.subject
     for incident in incidents if key in roots else ():
-        is_late = snapshot.at - min(known.started_at for known in incident.problems) > MAX_CAUSE_DETECTION_DELAY
+        is_late = snapshot.at - incident.noticed_at > MAX_CAUSE_DETECTION_DELAY
         are_both_nodes = problem.cause_layer is CauseLayer.NODE is min(known.cause_layer for known in incident.problems)
         has_same_cause = any(roots.get((known.code, known.subject)) == roots[key] for known in incident.problems)
         if has_same_cause and not are_both_nodes and not (is_late and roots[key] == key):
@@ -142,7 +142,7 @@ def _has_stall_spread(problem: Problem, causes: Collection[Problem], snapshot: S
 
 def _explains(problem: Problem, incident: Incident, level: CauseLayer, snapshot: Snapshot) -> bool:
     """Whether the problem is the cause of an incident of which only consequences are known."""
-    noticed_at = min(other.started_at for other in incident.problems)
+    noticed_at = incident.noticed_at
     if snapshot.at - noticed_at > MAX_CAUSE_DETECTION_DELAY:
         return False
     lasts = any(other.ended_at is None for other in incident.problems)

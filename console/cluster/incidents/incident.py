@@ -185,6 +185,11 @@ class Incident(Immutable, kw_only=True):
         return self.ended_at is None
 
     @property
+    def noticed_at(self) -> datetime:
+        """The start of its first problem; an interruption may have begun earlier."""
+        return min(problem.started_at for problem in self.problems)
+
+    @property
     def duration_s(self) -> float:
         """Seconds until its end; while it is open, until its latest event."""
         latest_at = self.entries[-1].at if self.entries else self.started_at

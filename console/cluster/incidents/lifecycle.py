@@ -70,7 +70,7 @@ def is_confirmed(incident: Incident, now: datetime) -> bool:
         return any(
             abs((part.ended_at or now) - part.started_at) >= MAX_HANDOVER_DURATION for part in incident.interruptions
         )
-    return abs(now - min(problem.started_at for problem in incident.problems)) >= REPORT_DELAY
+    return abs(now - incident.noticed_at) >= REPORT_DELAY
 
 
 def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
@@ -81,10 +81,7 @@ def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
     if is_recurring(incident, snapshot):
         return None
     awaits_cause = all(problem.cause_layer >= CauseLayer.APPLICATION for problem in incident.problems)
-    if (
-        awaits_cause
-        and abs(snapshot.at - min(problem.started_at for problem in incident.problems)) < MAX_CAUSE_DETECTION_DELAY
-    ):
+    if awaits_cause and abs(snapshot.at - incident.noticed_at) < MAX_CAUSE_DETECTION_DELAY:
         return None
     ends += (part.ended_at for part in incident.interruptions if part.ended_at)
     awaits_first_write = bool(incident.elections) and snapshot.availability.writes.needs_more_readings

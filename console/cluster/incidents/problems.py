@@ -117,16 +117,16 @@ def list_shared_faults(snapshot: Snapshot) -> list[Finding]:
 
 
 def is_stalled_server(name: str, snapshot: Snapshot) -> bool:
-    server = index_components(snapshot).get(("app", name))
-    return isinstance(server, AppServer) and is_stalled(server)
+    server = snapshot.find_app_server(name)
+    return server is not None and is_stalled(server)
 
 
 def _is_recovering(finding: Finding, snapshot: Snapshot) -> bool:
     """Its errors are past, and only still in the window of the counters."""
     if finding.code not in WAITING_WORDINGS:
         return False
-    server = index_components(snapshot).get(("app", finding.subject))
-    faulty = [entry for entry in server.entries if entry.fault] if isinstance(server, AppServer) else []
+    server = snapshot.find_app_server(finding.subject)
+    faulty = [entry for entry in server.entries if entry.fault] if server else []
     has_server_recovered = bool(faulty) and all(entry.traffic and entry.traffic.is_recovering for entry in faulty)
     return has_server_recovered or snapshot.availability.requests.is_recovering
 

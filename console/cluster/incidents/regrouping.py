@@ -37,7 +37,7 @@ def rename_after_shared_faults(
         for incident in sorted(incidents, key=lambda incident: incident.started_at):
             is_recent = snapshot.at - incident.started_at <= MAX_ROUND_DURATION + MAX_TURN_DURATION
             if is_recent and _has_only_symptoms(incident, set(finding.nodes) - unexplained):
-                first = replace(shared, started_at=min(problem.started_at for problem in incident.problems))
+                first = replace(shared, started_at=incident.noticed_at)
                 kept = (problem for problem in incident.problems if problem.code in INTERRUPTION_PROBLEM_CODES)
                 yield derive_cause_and_consequences(replace(incident, problems=(first, *kept)))
                 break

@@ -5,7 +5,7 @@
 3. Any other completed action applies again only if its effect was lost, and that is a new fault.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from datetime import datetime, timedelta
 
 from console.values.immutable import Immutable
@@ -36,29 +36,23 @@ class Attempt(Immutable, kw_only=True):
         return f"{self.action} {self.target} {'did not help' if self.is_done else 'has failed'}"
 
 
-class Attempts:
+class Attempts(Immutable):
     """The runs since the cluster was last healthy."""
 
-    def __init__(
-        self,
-        attempts: Iterable[Attempt] = (),
-        running_change: str = "",
-        recovered_nodes: Collection[str] = (),
-        new_subjects: Collection[str] = (),
-        *,
-        running_target: str = "",
-        hung_servers: Collection[str] = (),
-    ) -> None:
-        self.running_change = running_change
-        self.running_target = running_target
-        self.hung_servers = hung_servers
-        """Those that gave no answer at some time during these faults."""
-        self.recovered_nodes = recovered_nodes
-        """The servers and members that have just become healthy again, for example after work on their hosts."""
-        self.new_subjects = new_subjects
-        """Their faults have only just appeared, so their services and logs have not been read again yet."""
-        ended = (attempt for attempt in attempts if attempt.outcome not in (Outcome.REFUSED, Outcome.RUNNING))
-        self._newest_first = sorted(ended, key=lambda attempt: attempt.at, reverse=True)
+    runs: Collection[Attempt] = ()
+    running_change: str = ""
+    recovered_nodes: Collection[str] = ()
+    """The servers and members that have just become healthy again, for example after work on their hosts."""
+    new_subjects: Collection[str] = ()
+    """Their faults have only just appeared, so their services and logs have not been read again yet."""
+    running_target: str = ""
+    hung_servers: Collection[str] = ()
+    """Those that gave no answer at some time during these faults."""
+
+    @property
+    def _newest_first(self) -> list[Attempt]:
+        ended = (run for run in self.runs if run.outcome not in (Outcome.REFUSED, Outcome.RUNNING))
+        return sorted(ended, key=lambda run: run.at, reverse=True)
 
     def find_used_up(self, action: str, target: str) -> Attempt | None:
         """The attempt because of which this action is not offered."""

@@ -3,6 +3,7 @@
 from msgspec.structs import replace
 
 from console.cluster.findings.finding import NextStep, affects_verdict
+from console.cluster.findings.sight import TIERS, index_components
 from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP
 from console.cluster.repair.needed_return import suggest_needed_return
 from console.cluster.repair.own_step import propose_step
@@ -54,14 +55,8 @@ def find_row_for_finding(subject: str, snapshot: Snapshot) -> tuple[str, str] | 
     """Tier and name of the row that shows most about a subject; None for the cluster itself."""
     name = subject.partition("/")[0]  # the subject of a backend is `lb1/app`
     name = next((b.name for b in snapshot.balancers if b.failover and name in b.failover.addresses), name)
-    tiers = (
-        ("app", snapshot.app_servers),
-        ("balancer", snapshot.balancers),
-        ("replica_set", snapshot.replica_set.members),
-        ("node", snapshot.nodes),
-    )
-    for tier, rows in tiers:
-        if any(row.name == name for row in rows):
+    for tier in TIERS:
+        if (tier, name) in index_components(snapshot):
             return tier, name
     members = sorted(snapshot.replica_set.members, key=lambda member: (member.up, not member.writable))
     return ("replica_set", members[0].name) if members and name == snapshot.replica_set.name else None
