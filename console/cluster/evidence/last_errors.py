@@ -16,8 +16,8 @@ from console.cluster.evidence.grouping import GroupKey
 from console.cluster.evidence.log_entries import PROBLEM_LEVELS, LogEntry
 from console.values.immutable import Immutable
 
-SHUTDOWN_TIME = timedelta(seconds=12)
-"""A failing process ends within this time."""
+CLOSE_TIME = timedelta(seconds=12)
+"""Most faults are noticed within this time, and a failing process ends within it."""
 SAME_FAILURE_TIME = timedelta(seconds=3)
 """The entries of one failure are no further apart."""
 
@@ -48,7 +48,7 @@ def _may_explain(entry: LogEntry, end: ProcessEnd) -> bool:
     was_killed = end.is_own_failure is False and not end.restart_count
     if was_killed and entry.level != "fatal" and entry.source != "kernel":
         return False
-    period = SAME_FAILURE_TIME if end.is_own_failure is False else SHUTDOWN_TIME
+    period = SAME_FAILURE_TIME if end.is_own_failure is False else CLOSE_TIME
     return end.at - period <= entry.at <= end.at + SAME_FAILURE_TIME
 
 

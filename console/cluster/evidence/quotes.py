@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 from console.cluster.evidence import novelty
 from console.cluster.evidence.grouping import GroupKey
-from console.cluster.evidence.last_errors import SAME_FAILURE_TIME, ProcessEnd, select_last_errors
+from console.cluster.evidence.last_errors import CLOSE_TIME, SAME_FAILURE_TIME, ProcessEnd, select_last_errors
 from console.cluster.evidence.log_entries import LogEntry
 from console.cluster.evidence.novelty import Occurrences
 from console.cluster.evidence.reports import ErrorTally, NodeReport
@@ -35,8 +35,6 @@ DETECTION_TIME = timedelta(seconds=30)
 """Health checks and counters need up to this long to notice a fault."""
 SLOW_DETECTION_TIME = timedelta(minutes=2)
 """With few requests they need longer. An error from this time counts only if the peers do not have it."""
-CLOSE_TIME = timedelta(seconds=12)
-"""Most faults are noticed within this time, and a failing process ends within it."""
 MIN_QUIET_TIME = timedelta(minutes=1)
 """An error has begun only if its log is known for this long before it."""
 RECENT_TIME = timedelta(hours=1)

@@ -129,7 +129,7 @@ def report_failed_diagnosis(cluster: str, declared: FindingType, error: Exceptio
 @register_diagnosis(
     "not-read",
     title="Some nodes could not be read in time",
-    critical=FindingRank.OUTAGE + 70,
+    critical=FindingRank.OUTAGE + 2,
     step="read again, then test the connections",
     advice="run the command again; then `watchkeeper config test`",
     scope=DiagnosisScope.ON_DEMAND,

@@ -14,7 +14,7 @@ MAX_LISTED_NAMES = 8
 @register_diagnosis(
     "forwarding-forbidden",
     title="sshd forbids the forwarding that this console needs",
-    critical=FindingRank.OUTAGE + 71,
+    critical=FindingRank.OUTAGE + 3,
     warning=FindingRank.CONSOLE_IMPAIRED + 1,
     step="set `relay = true` in [shell]",
     advice="set `relay = true` in `[shell]`, or change sshd as `watchkeeper config test` shows",

@@ -110,7 +110,7 @@ def _suggest_check_or_replacement(finding: Finding, snapshot: Snapshot) -> NextS
     title="The machine of {subject} does not answer",
     incident=IncidentText("the machine of {} did not answer", Precision.REASON),
     critical=FindingRank.OUTAGE,
-    warning=FindingRank.REDUNDANCY - 2,
+    warning=FindingRank.REDUNDANCY - 1,
     info=FindingRank.NOTICE,
     layer=Layer.HOST,
     step=_suggest_check_or_replacement,

@@ -20,7 +20,7 @@ from console.cluster.text import clean
 from console.values.times import format_time
 
 MAX_FINDING_PAUSE = timedelta(seconds=5)
-"""A finding that returns sooner has not begun again."""
+"""A finding that returns sooner has not begun again, so its incident stays open this long."""
 MAX_SHORT_PAUSE = timedelta(minutes=1)
 MAX_PAUSE = timedelta(minutes=5)
 GRACE_PERIOD_AFTER_CHANGE = timedelta(seconds=15)

@@ -49,7 +49,7 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
 @register_requirement(
     "requires-balancers",
     title="There are too few load balancers",
-    warning=FindingRank.NOT_FAULT_TOLERANT + 40,
+    warning=FindingRank.NOT_FAULT_TOLERANT + 30,
     step="add a load balancer",
 )
 def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:

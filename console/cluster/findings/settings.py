@@ -44,7 +44,7 @@ def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
 @register_diagnosis(
     "version-end-of-life",
     title="This MongoDB version gets no security fixes",
-    warning=FindingRank.FUTURE_RISK + 90,
+    warning=FindingRank.FUTURE_RISK + 85,
     step=NextStep(label="upgrade-mongodb", runbook="upgrade-mongodb"),
     advice="the runbook `upgrade-mongodb`, one series at a time",
 )

@@ -49,7 +49,7 @@ ROLLBACK_INFO_PERIOD = timedelta(days=7)
     incident=IncidentText("a backup locked {}", Precision.REASON, needs_critical=True),
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
-    info=FindingRank.WAITING + 45,
+    info=FindingRank.WAITING + 40,
     layer=Layer.MEMBER,
     step=lambda finding, _: suggest_releasing_backup_lock(finding.subject),
     advice="after the backup, run `release-backup-lock MEMBER`",

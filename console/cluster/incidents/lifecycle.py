@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.findings.causes import MAX_CAUSE_DETECTION_DELAY
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
+from console.cluster.findings.recurrence import MAX_FINDING_PAUSE
 from console.cluster.incidents.incident import Cause, CauseLayer, Incident, Problem
 from console.cluster.incidents.problems import UNCERTAIN_PROBLEM_CODES, rank_problem
 from console.cluster.snapshot import Finding, Snapshot
@@ -17,8 +18,6 @@ MIN_UNRESPONSIVE_TIME = timedelta(seconds=10)
 """Missing answers without any other sign are an incident after this time."""
 MAX_HANDOVER_DURATION = timedelta(seconds=MAX_HANDOVER_S)
 """An election without a failed member is an incident after this time."""
-QUIET_TIME_BEFORE_CLOSING = timedelta(seconds=5)
-"""An incident is closed when nothing has been wrong for this long."""
 ELECTION_PROBLEM_CODES = ("no-primary", "writes-interrupted")
 STEP_DOWN_CAUSE = Cause(code="handover", text="the Primary stepped down")
 
@@ -85,7 +84,7 @@ def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
         return None
     ends += (part.ended_at for part in incident.interruptions if part.ended_at)
     awaits_first_write = bool(incident.elections) and snapshot.availability.writes.needs_more_readings
-    if abs(snapshot.at - max(ends)) < QUIET_TIME_BEFORE_CLOSING * (3 if awaits_first_write else 1):
+    if abs(snapshot.at - max(ends)) < MAX_FINDING_PAUSE * (3 if awaits_first_write else 1):
         return None
     return max(*ends, incident.started_at)
 
