@@ -46,12 +46,7 @@ from console.cluster.snapshot import (
     SuccessState,
 )
 from console.cluster.snapshot.cluster import PlannedStop
-from console.cluster.snapshot.machines import (
-    MachineNodes,
-    describe_node,
-    find_machine,
-    list_shared_machines,
-)
+from console.cluster.snapshot.machines import MachineNodes, describe_node, find_machine, list_shared_machines
 from console.cluster.text import join_names
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify
@@ -115,7 +110,7 @@ def _suggest_check_or_replacement(finding: Finding, snapshot: Snapshot) -> NextS
     title="The machine of {subject} does not answer",
     incident=IncidentText("the machine of {} did not answer", Precision.REASON),
     critical=FindingRank.OUTAGE,
-    warning=FindingRank.REDUNDANCY - 2,
+    warning=FindingRank.REDUNDANCY - 1,
     info=FindingRank.NOTICE,
     layer=Layer.HOST,
     step=_suggest_check_or_replacement,

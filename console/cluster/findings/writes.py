@@ -49,7 +49,7 @@ ROLLBACK_INFO_PERIOD = timedelta(days=7)
     incident=IncidentText("a backup locked {}", Precision.REASON, needs_critical=True),
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
-    info=FindingRank.WAITING + 45,
+    info=FindingRank.WAITING + 40,
     layer=Layer.MEMBER,
     step=lambda finding, _: suggest_releasing_backup_lock(finding.subject),
     advice="after the backup, run `release-backup-lock MEMBER`",
@@ -130,7 +130,7 @@ def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     "writes-recovering",
     title="{subject} is storing the writes that have waited",
     critical=FindingRank.OUTAGE,
-    step=lambda *_: NextStep(label="wait a few seconds", is_final=True),
+    step=NextStep(label="wait a few seconds", is_final=True),
     advice="wait a few seconds",
 )
 def detect_write_backlog(snapshot: Snapshot) -> Iterator[Finding]:
