@@ -52,8 +52,8 @@ DECIDED_BY_TIME = {
     ("all errors", "pw3 off", 3),
     # The incident keeps its name until the card has shown the new cause for longer than the first one.
     ("app2 errors", "all errors", 40),
-    # The incident of app1 was reported before the card had a possible cause for it.
-    ("app1 hangs", "db3 silent", 3),
+    # A hang that begins with the loss of a machine is a part of its incident. Only the card later shows it apart.
+    ("app1 hangs", "pw3 off", 3),
 }
 """Both faults, and the seconds between them."""
 
