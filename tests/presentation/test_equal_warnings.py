@@ -11,7 +11,7 @@ def test_only_warnings_that_differ_in_nothing_but_their_node_become_one() -> Non
         snapshot = with_pools(snapshot, server, backend=backend, check_reads_body=False)
     warnings = check_requirements(snapshot)
     shared, single = merge_equal_warnings(warnings)
-    assert shared.title == "Load balancers may check only the status of app1 (+1 more)"
+    assert shared.title == "Checks of app1 may test only the status (+1 more)"
     assert shared.message == f"{warnings[0].message} The same applies to app3."
     assert single == warnings[1]
 

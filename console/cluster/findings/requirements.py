@@ -194,7 +194,7 @@ def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
 
 @register_requirement(
     "requires-check-of-body",
-    title="Load balancers may check only the status of {subject}",
+    title="Checks of {subject} may test only the status",
     warning=FindingRank.NOT_FAULT_TOLERANT + 90,
     info=FindingRank.NOTICE + 2,
     step="add `http-check expect string TEXT` to the backends of {subject}",
