@@ -344,6 +344,11 @@ CASES = {
         [Act("stop", "db3"), Fault("dead machine", "db1"), Wait(6), Fault("slow start", "db2"), FollowCard()],
         "run start db3",
     ),
+    "servers that have just returned to a failing backend": (
+        Site(shares_machines=True, shares_service=True, names_members=True, checks_database=True),
+        [Fault("errors", "app1"), Wait(12), Fault("slow start", "db1"), Wait(12), Act("maint", "app2")],
+        "maint app2: DEGRADED",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -32,9 +32,9 @@ from console.cluster.fault_tolerance.redundancy import (
     measure_quorum,
     measure_redundancy,
 )
-from console.cluster.fault_tolerance.serving import group_by_backend, is_serving
+from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_server_in_maint
-from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
+from console.cluster.snapshot import AppServer, Balancer, Fault, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.machines import MachineNodes, list_shared_machines
 from console.cluster.text import format_count_with_verb, inflect, join_names, pluralize
 from console.values.duration import format_duration, format_rounded_duration
@@ -115,6 +115,8 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
     oplog_checks = _check_absent_members(before, after, absence_s)
     oplog_too_short = not all(check.ok for check in oplog_checks.values())
     if tier == "app":
+        if untested := _find_untested_servers(before, after):
+            exposed = (*exposed, f"requests fail, and no answer of {join_names(untested)} has been counted yet")
         summary = describe_servers(then)
         # If the next loss empties a backend, the load of the other backends would suggest that service continues.
         further_peak = further.peak_load if further.servers_up or further.backup_server_count else PeakLoad()
@@ -130,6 +132,21 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
         after_next_loss=further,
         considerations=(*considerations, *(_describe_oplog(*pair, absence_s) for pair in oplog_checks.items())),
     )
+
+
+def _find_untested_servers(before: Snapshot, after: Snapshot) -> set[str]:
+    """Those that have just returned to a failing backend, and would get more clients. Any of them may be the cause."""
+    names = set()
+    for key, pool in group_by_backend(after).items():
+        balancer = before.find_balancer(key[0])
+        route = balancer.facts.find_backend(key[1]) if balancer else None
+        is_failing = route and route.fault is Fault.ERRORS and route.traffic and not route.traffic.is_recovering
+        if is_failing and count_serving_by_backend(after)[key] < count_serving_by_backend(before).get(key, 0):
+            for server, entry in pool:
+                traffic = entry.traffic
+                if is_serving(server, entry) and traffic and traffic.needs_more_readings and not traffic.attempts:
+                    names.add(server.name)
+    return names
 
 
 def check_oplog_window(snapshot: Snapshot, name: str, absence_s: float) -> Criterion:
