@@ -349,6 +349,11 @@ CASES = {
         [Fault("errors", "app1"), Wait(12), Fault("slow start", "db1"), Wait(12), Act("maint", "app2")],
         "maint app2: DEGRADED",
     ),
+    "a backend's only server exits just after the stop of a member": (
+        Site(server_count=2, shares_machines=True, admin_servers=("app1",), requests_per_s=0.0),
+        [Act("stop", "db1"), Fault("crash", "app1"), Wait(12), Fault("console link", "app2"), FollowCard()],
+        "done: Start app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -205,7 +205,7 @@ def _is_unaffected_by_database(cause: Finding, finding: Finding, snapshot: Snaps
     replica_set = snapshot.replica_set
     is_primary_lost = not replica_set.primary and (replica_set.voters_up or replica_set.is_majority_down)
     affects_servers = is_primary_lost or snapshot.availability.writes.is_failing or cause.code == QUEUE_CODE
-    return not affects_servers or has_exited(snapshot.find_app_server(finding.subject))
+    return not affects_servers or _lacks_running_server(finding, snapshot)
 
 
 def _is_same_on_other_backend(cause: Finding, finding: Finding) -> bool:
@@ -233,12 +233,13 @@ def _is_certain_and_simultaneous(cause: Finding, finding: Finding, snapshot: Sna
 def _may_follow_election(finding: Finding, snapshot: Snapshot, history: FindingHistory) -> bool:
     depends = Layer.RECONNECTION in DEPENDENCIES.get(get_layer(finding) or Layer.HOST, ())
     is_new = not _began_before_election(finding, snapshot, history)
-    is_gone = has_exited(snapshot.find_app_server(finding.subject)) or _lacks_running_server(finding, snapshot)
-    return depends and is_new and not is_gone
+    return depends and is_new and not _lacks_running_server(finding, snapshot)
 
 
 def _lacks_running_server(finding: Finding, snapshot: Snapshot) -> bool:
-    """Rule 2 for a backend: each of its ready servers has exited, or is on a machine that is off."""
+    """Rule 2: the server has exited. For a backend: each ready server has, or is on a machine that is off."""
+    if subject := snapshot.find_app_server(finding.subject):
+        return has_exited(subject)
     balancer, _, backend = finding.subject.partition("/")
     pool = group_by_backend(snapshot).get((balancer, backend), ())
     ready = (server for server, entry in pool if entry.admin is Admin.READY)
