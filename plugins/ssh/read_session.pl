@@ -3,6 +3,7 @@
 # A request is one line: the ID, the limit of each output, the time limit, and in hex the input and each argument.
 # The answers have the form that read_session.sh describes. A read inherits no file descriptor of the session.
 # If a request begins with `follow`, each line of its output is sent at once, as `ID 4 BASE64`.
+# The request `end ID` ends such a read.
 use strict;
 use Fcntl qw(F_SETFL O_NONBLOCK);
 use POSIX ();
@@ -72,14 +73,22 @@ sub start_read {
     $read_by_id{$id} = $read;
 }
 
+# This user cannot signal a command of root, but journalctl ends when its output is closed.
+sub end_followed_read {
+    my $read = $read_by_id{ $_[0] } or return;
+    $read->{readers} = {};
+    $read->{due_s} = now() + $LAST_WAIT_S;
+}
+
 sub take_requests {
     $is_open = sysread STDIN, $requests, $CHUNK_BYTES, length $requests;
-    start_read("$1") while $requests =~ s/\A(.*)\n//;
+    while ($requests =~ s/\A(end )?(.*)\n//) {
+        $1 ? end_followed_read("$2") : start_read("$2");
+    }
     return if $is_open;
     my $last_s = now() + $LAST_WAIT_S;
     $_->{due_s} = $last_s for grep { $_->{due_s} > $last_s } values %read_by_id;
-    # This user cannot signal a command of root, but journalctl ends when its output is closed.
-    $_->{readers} = {} for grep { $_->{is_followed} } values %read_by_id;
+    end_followed_read($_->{id}) for grep { $_->{is_followed} } values %read_by_id;
 }
 
 # Of a long output, the end is kept.

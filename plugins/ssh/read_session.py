@@ -158,6 +158,7 @@ class _RemoteShell:
             await read.ended.wait()
         finally:
             del self._reads[read.id]
+            self._send_soon(b"end %s\n" % read.id)
 
     def end_when_idle(self) -> None:
         self.is_ending = True

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from console.api import Completed, HostCommand, ShellError, run_together, wait_until
+from console.api import Completed, HostCommand, ShellError, TaskOwner, run_together, wait_until
 from plugins._shared.host.facts import CpuCount, Fact, ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import MAX_OUTPUT_BYTES, TRUNCATION_MARK
@@ -236,3 +236,14 @@ async def test_a_followed_log_arrives_line_by_line_and_gives_way_to_a_change(net
             await host.change(["true"])
 
         await run_together(host.shell.follow(command, lines.append), write_and_change())
+
+
+async def test_a_log_that_is_no_longer_followed_leaves_no_process(network: Network) -> None:
+    lines: list[str] = []
+    with open_host(network) as host:
+        command = HostCommand(argv=("sh", "-c", "while echo $$; do sleep 0.1; done"), timeout_s=3600)
+        async with TaskOwner() as tasks:
+            tasks.start("following", host.shell.follow(command, lines.append))
+            assert await wait_until(lambda: bool(lines), 30)
+        assert await wait_until(lambda: not Path("/proc", lines[0]).exists(), 30)
+        assert await host.read_fact(CpuCount()) > 0
