@@ -347,7 +347,7 @@ CASES = {
     "servers that have just returned to a failing backend": (
         Site(shares_machines=True, shares_service=True, names_members=True, checks_database=True),
         [Fault("errors", "app1"), Wait(12), Fault("slow start", "db1"), Wait(12), Act("maint", "app2")],
-        "maint app2: DEGRADED",
+        "maint app2: DEGRADED, requests fail",
     ),
     "a backend's only server exits just after the stop of a member": (
         Site(server_count=2, shares_machines=True, admin_servers=("app1",), requests_per_s=0.0),

@@ -115,8 +115,6 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
     oplog_checks = _check_absent_members(before, after, absence_s)
     oplog_too_short = not all(check.ok for check in oplog_checks.values())
     if tier == "app":
-        if untested := _find_untested_servers(before, after):
-            exposed = (*exposed, f"requests fail, and no answer of {join_names(untested)} has been counted yet")
         summary = describe_servers(then)
         # If the next loss empties a backend, the load of the other backends would suggest that service continues.
         further_peak = further.peak_load if further.servers_up or further.backup_server_count else PeakLoad()
@@ -124,7 +122,7 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
     else:
         summary = describe_members(then)
         considerations = (*exposed, *describe_broken_links(after.replica_set).values())
-    return Impact(
+    impact = Impact(
         grade=_grade(then, further, tier, exposed=bool(exposed) or oplog_too_short),
         summary=summary,
         before=measure_redundancy(before),
@@ -132,6 +130,9 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "app", absence_
         after_next_loss=further,
         considerations=(*considerations, *(_describe_oplog(*pair, absence_s) for pair in oplog_checks.items())),
     )
+    if tier == "app" and then.servers_up > 1 and (untested := _find_untested_servers(before, after)):
+        return impact.degrade(f"requests fail, and no answer of {join_names(untested)} has been counted yet")
+    return impact
 
 
 def _find_untested_servers(before: Snapshot, after: Snapshot) -> set[str]:
