@@ -9,7 +9,7 @@
 """
 
 from console.cluster.fault_tolerance.balancer_clients import has_clients
-from console.cluster.findings.machines import gives_no_sign_of_life
+from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.snapshot import Health, Node, Snapshot
 
 

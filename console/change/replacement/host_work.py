@@ -8,7 +8,7 @@ from console.change.actions.nodes.instructions import complete_instructions, des
 from console.change.replacement.machines import NodePair
 from console.change.replacement.steps import list_other_balancers
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
-from console.cluster.findings.machines import gives_no_sign_of_life
+from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.identity.address import split
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.layout import Layout

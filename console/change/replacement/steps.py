@@ -26,7 +26,7 @@ from console.change.replacement.machines import NodePair, Replacement, list_swit
 from console.change.replacement.old_member import describe_special_settings
 from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
-from console.cluster.findings.machines import gives_no_sign_of_life
+from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.removed_nodes import describe_possible_clients, is_in_use, is_member_off
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.text import join_names

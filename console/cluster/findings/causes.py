@@ -39,7 +39,7 @@ from console.cluster.findings.finding import (
     sort_findings,
 )
 from console.cluster.findings.history import ELECTION_CODE, FindingHistory
-from console.cluster.findings.machines import is_host_silent
+from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.findings.writes import QUEUE_CODE
 from console.cluster.snapshot import Admin, Finding, Severity, Snapshot
 from console.values.duration import format_rounded_duration

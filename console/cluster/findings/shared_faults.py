@@ -12,6 +12,7 @@ from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.finding import Layer, affects_verdict, get_layer
+from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
 
@@ -107,7 +108,8 @@ def _list_servers_by_backend(snapshot: Snapshot) -> dict[str, set[str]]:
     for (_, backend), entries in group_by_backend(snapshot).items():
         ready = {server.name for server, entry in entries if entry.admin is Admin.READY and not entry.backup}
         servers.setdefault(backend, set()).update(ready)
-    exited = {server.name for server in snapshot.app_servers if has_exited(server)}
+    unhealthy = (server for server in snapshot.app_servers if server.health is not Health.UP)
+    exited = {server.name for server in unhealthy if has_exited(server) or is_host_silent(server.name, snapshot)}
     held = {server.name for server in snapshot.app_servers if _has_fault_only_out_of_service(server)}
     return {backend: names - exited - held for backend, names in servers.items()}
 

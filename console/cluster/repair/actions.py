@@ -24,9 +24,10 @@ from console.cluster.fault_tolerance.failed_nodes import is_member_lost
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
 from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.finding import Layer, NextStep, get_layer
-from console.cluster.findings.machines import is_host_silent
+from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.findings.network import is_faulty_for_balancers
 from console.cluster.findings.requests import RECENT_RELOAD_S
+from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
 from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
@@ -49,7 +50,10 @@ def list_actions(
     finding: Finding, proposal: NextStep, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
 ) -> list[Candidate]:
     """`proposal` is the step that the finding names itself; its action is planned like any other."""
-    candidates = list(list_detours(finding, suspects, snapshot))
+    # Nothing can be repaired on a silent machine, but there may be a way around what its loss has stopped.
+    outages = [f for f in snapshot.findings if f.cause == finding.key and f.severity is Severity.CRITICAL]
+    faults = [finding, *outages] if finding.code == SILENT_MACHINE_CODE else [finding]
+    candidates = [detour for fault in faults for detour in list_detours(fault, suspects, snapshot)]
     if proposal.action in ("drain", "maint") and get_layer(finding):
         candidates.append(_make_detour(proposal.action, proposal.target))
     elif proposal.action and proposal.action != "move-address":
@@ -59,7 +63,7 @@ def list_actions(
         candidates.append(Candidate(proposal.action, proposal.target, need, remark=remark))
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
-    candidates += list_servers_to_add(finding, snapshot)
+    candidates += (addition for fault in faults for addition in list_servers_to_add(fault, snapshot))
     if _has_restart_helped(suspects, snapshot, attempts):  # it takes the server out too, so no drain is needed
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone

@@ -15,7 +15,8 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.findings.finding import FINDING_TYPES, REQUEST_LAYERS, NextStep, get_layer
-from console.cluster.findings.machines import SILENT_MACHINE_CODE, is_host_silent
+from console.cluster.findings.machines import SILENT_MACHINE_CODE
+from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
 from console.cluster.repair.actions import DETOUR_ACTIONS, list_actions
 from console.cluster.repair.attempts import Attempts

@@ -15,7 +15,7 @@ from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, find_failover_status
 from console.cluster.findings.finding import NextStep, affects_verdict
-from console.cluster.findings.machines import gives_no_sign_of_life
+from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.findings.steps import suggest_action
 from console.cluster.repair.suspects import may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
@@ -24,11 +24,13 @@ from console.values.reason import ReasonCode, classify
 
 
 def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """For the findings on that node, on the lost machine, and on the probes that fail."""
+    """For the findings on that node, on the lost machine, on members that are down, and on the probes that fail."""
     step = next(_list_returns(snapshot), None) if affects_verdict(finding) else None
     if step is None:
         return None
-    subjects = step.target, *(probe.name for probe in snapshot.probes)
+    subjects = [step.target, *(probe.name for probe in snapshot.probes)]
+    if snapshot.find_member(step.target):
+        subjects += (member.name for member in snapshot.replica_set.members if not member.up)
     return step if finding.subject in subjects or _is_lost(snapshot, finding.subject) else None
 
 
@@ -43,10 +45,13 @@ def _list_returns(snapshot: Snapshot) -> Iterator[NextStep]:
 
 
 def _was_taken_out(snapshot: Snapshot, name: str) -> bool:
-    """Not for a fault of its own. The stop of a shared service leaves a hold for only one of its nodes."""
-    if hold := snapshot.find_hold(name):
-        return not hold.fault
+    """Not for a fault of its own, unless it is a standby that no longer shows one.
+
+    The stop of a shared service leaves a hold for only one of its nodes.
+    """
     host = find_failover_status(snapshot, name)
+    if hold := snapshot.find_hold(name):
+        return not hold.fault or bool(host and host.standby_result and host.standby_result.has_passed)
     return bool(snapshot.find_planned_stop(name) or (host and host.is_stopped_and_disabled))
 
 

@@ -3,6 +3,7 @@
 from console.cluster.fault_tolerance.balancer_clients import is_standby
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
+from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.findings.shared_faults import MAX_LISTED_NAMES
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.steps import find_working_balancer
@@ -84,6 +85,8 @@ def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
     if not pool or list_unreached_servers(snapshot, name):
         return (name,)
     ready = [server.name for server, entry in pool if entry.admin is Admin.READY and not entry.backup]
+    with_own_step = {f.subject for f in snapshot.findings if f.cause and f.cause[0] == SILENT_MACHINE_CODE}
+    ready = [name for name in ready if name not in with_own_step] or ready
     servers = tuple(dict.fromkeys(ready or (server.name for server, _ in pool)))
     if finding.code == "pool-saturated":
         return servers

@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
-from console.cluster.findings.machines import gives_no_sign_of_life, is_machine_silent
 from console.cluster.findings.requirements import check_requirements
+from console.cluster.findings.signs_of_life import gives_no_sign_of_life, is_machine_silent
 from console.cluster.findings.titles import make_title
 from console.cluster.headroom.recommendations import advise
 from console.cluster.sizing import GB, Need, Sizing, SizingRow
