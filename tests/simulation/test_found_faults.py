@@ -354,6 +354,45 @@ CASES = {
         [Act("stop", "db1"), Fault("crash", "app1"), Wait(12), Fault("console link", "app2"), FollowCard()],
         "done: Start app1",
     ),
+    "one server hangs some time after the loss of the other's machine": (
+        Site(server_count=2, shares_machines=True),
+        [Act("move-address", "lb1"), Fault("dead machine", "app2"), Wait(12), Fault("hang", "app1"), FollowCard()],
+        "the fault on app1",
+    ),
+    "a new console reads the Primary late": (
+        Site(server_count=2, has_probe=False),
+        [
+            Act("maint", "app1"),
+            Fault("console link", "db1", 20),
+            Fault("hang", "app2"),
+            Wait(16),
+            Reopen(),
+            FollowCard(),
+        ],
+        "run ready app1",
+    ),
+    "a stopped member is needed beside a damaged and a recovering one": (
+        Site(),
+        [Act("stop", "db2"), Fault("slow start", "db3"), Wait(12), Fault("damaged data", "db1"), FollowCard(2)],
+        "run start db2",
+    ),
+    "a backup lock prevents the election after the loss of a machine": (
+        Site(members="arbiter", shares_machines=True),
+        [Fault("backup lock", "db2"), Wait(24), Fault("dead machine", "db1"), FollowCard()],
+        "run release-backup-lock db2",
+    ),
+    "a repaired standby is needed before its return": (
+        Site(),
+        [
+            Fault("harmful file", "lb1"),
+            Act("reload", "lb1"),
+            FollowCard(3),
+            Fault("dead machine", "lb2"),
+            Act("reload", "lb1"),
+            FollowCard(),
+        ],
+        "done: Start lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

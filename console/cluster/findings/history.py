@@ -7,7 +7,7 @@ from console.cluster.findings.finding import DATABASE_LAYERS, Layer, affects_ver
 from console.cluster.findings.recurrence import MAX_FINDING_PAUSE, RecurrenceTracker
 from console.cluster.findings.shared_faults import SharedFaultTracker
 from console.cluster.findings.unrepaired_servers import UnrepairedServerTracker
-from console.cluster.snapshot import Finding, Severity, Snapshot
+from console.cluster.snapshot import Finding, ReplicaSet, Severity, Snapshot
 
 FIRST_READ_DURATION = timedelta(seconds=2)
 MAX_RECORDING_AGE = timedelta(minutes=2)
@@ -43,9 +43,11 @@ class FindingHistory:
         self._seen_at = {key: at for key, at in self._seen_at.items() if now - at <= MAX_FINDING_PAUSE}
         self.onsets = {key: self.onsets.get(key, now if is_observing else None) for key in self._seen_at}
         if (primary := snapshot.replica_set.primary) is None:
+            if self._term is None:
+                self._term = _find_term_without_primary(snapshot.replica_set)
             return
         if primary.term not in (None, self._term):
-            self.election_at = now if is_observing else None
+            self.election_at = now if is_observing and self._term is not None else None
             self._term = primary.term
             if election not in self.onsets:  # else they fail since an earlier one
                 self.former_primary_worked_at = self._primary_worked_at
@@ -68,6 +70,12 @@ class FindingHistory:
     def get_onset(self, finding: Finding, now: datetime) -> datetime:
         """When its fault began; the start of this console if it is older."""
         return self.onsets.get(_make_fault_key(finding)) or self.started_at or now
+
+
+def _find_term_without_primary(replica_set: ReplicaSet) -> int | None:
+    """0 if there is no Primary. One that this console merely reads late has the term of the others, and is not new."""
+    terms = (member.term for member in replica_set.members if member.term)
+    return 0 if replica_set.has_primary is False else min(terms, default=None)
 
 
 def _list_keys(findings: Sequence[Finding]) -> Iterable[Hashable]:
