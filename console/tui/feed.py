@@ -77,6 +77,7 @@ class SnapshotFeed:
         self.damage: list[str] = []
         """In a replay: what is missing in the recording."""
         self._session: Session | None = None
+        self._verdict_at: datetime | None = None
 
     @property
     def connected(self) -> bool:
@@ -153,15 +154,21 @@ class SnapshotFeed:
             self.events.extend(events)
         if self._session and self._session.recorder:
             self.tracker = self._session.recorder.tracker
-        current = find_verdict(snapshot)
-        if self.verdict is None or current.condition is not self.verdict.condition:
-            is_transition = self.verdict is not None and not self.verdict.is_reading
-            self.verdict_since = snapshot.at if is_transition else None
-        self.verdict = current
+        self._update_verdict(snapshot)
         self.newest_snapshot = snapshot
         if self.snapshot is None or not self.paused:
             self.snapshot = snapshot
         self.change_signal.publish(self.snapshot)
+
+    def _update_verdict(self, snapshot: "Snapshot") -> None:
+        current = find_verdict(snapshot)
+        if self.verdict and self.verdict.outlasts(current, snapshot.at - (self._verdict_at or snapshot.at)):
+            return
+        if self.verdict is None or current.condition is not self.verdict.condition:
+            is_transition = self.verdict is not None and not self.verdict.is_reading
+            self.verdict_since = snapshot.at if is_transition else None
+        self.verdict = current
+        self._verdict_at = snapshot.at
 
     def set_paused(self, paused: bool) -> None:
         """Pause live updates, or resume them with the newest snapshot."""

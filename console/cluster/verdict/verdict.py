@@ -16,10 +16,12 @@ Example: no member answers this console, while requests succeed. The verdict is 
 may be in the console's network. If the load balancers count errors for all requests, it is NOT SERVING by rule 2.
 """
 
+from datetime import timedelta
 from enum import StrEnum
 
 from console.cluster.fault_tolerance.elections import describe_switch, is_switching_primary
 from console.cluster.findings.finding import DIAGNOSIS_FAILED_CODE, affects_verdict
+from console.cluster.service.meter import RATE_WINDOW_S
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
     Admin,
@@ -77,6 +79,11 @@ class Verdict(Immutable):
     def is_reading(self) -> bool:
         """The first read has not ended yet."""
         return self.condition is Condition.READING
+
+    def outlasts(self, newer: "Verdict", age: timedelta) -> bool:
+        """Whether a screen keeps it: at the end of an outage, the rates mix its errors with the first successes."""
+        is_ending = self.condition is Condition.NOT_SERVING and newer.condition is Condition.CRITICAL
+        return is_ending and 0 < age.total_seconds() < RATE_WINDOW_S
 
 
 def assess_cluster(snapshot: Snapshot) -> Verdict:
