@@ -1,7 +1,6 @@
 """Requests a URL as a client does: on a new connection, with TLS checked."""
 
 import asyncio
-import html
 import re
 import ssl
 from collections.abc import Sequence
@@ -141,6 +140,8 @@ class URLProbe:
 
 def _find_title(response: Response) -> str:
     """Empty for the default page of a web server, whose title is its status line."""
+    import html  # noqa: PLC0415 - its table is large, and a healthy site never needs it
+
     match = TITLE_PATTERN.search(response.raw_body)
     title = " ".join(html.unescape(match[1].decode(errors="replace")).split()) if match else ""
     return "" if title == f"{response.status} {response.reason_phrase}" else title

@@ -32,8 +32,10 @@ MAX_TEXT_LENGTH = 10_000
 COMPRESSION_OPTIONS: dict[int, int] = {
     zstd.CompressionParameter.compression_level: 9,
     zstd.CompressionParameter.window_log: 21,
-    zstd.CompressionParameter.hash_log: 18,  # the default of this level takes 10 MB for each stream
 }
+MIN_HASH_BITS = 14
+MAX_HASH_BITS = 18
+"""The table of a stream has about one entry for each byte of a document. The default of this level takes 10 MB."""
 EXCESS_DECIMALS_PATTERN = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
 """Digits after the third decimal are noise, and would double the size of a recording."""
 EXCESS_AGE_DECIMALS_PATTERN = re.compile(rb'(age_s":\d++\.\d)\d++(?=[,}])')
@@ -79,9 +81,13 @@ class StreamCompressor:
     """Compresses similar documents; each block can be read as soon as it is stored, after all blocks before it."""
 
     def __init__(self) -> None:
-        self._compressor = zstd.ZstdCompressor(options=COMPRESSION_OPTIONS)
+        self._compressor: zstd.ZstdCompressor | None = None
 
     def compress(self, document: bytes) -> bytes:
+        if self._compressor is None:
+            hash_bits = min(max(MIN_HASH_BITS, len(document).bit_length()), MAX_HASH_BITS)
+            options = {**COMPRESSION_OPTIONS, zstd.CompressionParameter.hash_log: hash_bits}
+            self._compressor = zstd.ZstdCompressor(options=options)
         return self._compressor.compress(document, zstd.ZstdCompressor.FLUSH_BLOCK)
 
 

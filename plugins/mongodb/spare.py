@@ -20,7 +20,6 @@ from .configuration import Document
 from .documents import compute_clock_skew_s, get_process_id
 from .errors import DRIVER_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 from .maintenance.host import MemberHost
-from .maintenance.stored_databases import list_stored_databases
 from .member import MemberWatcher
 from .member_reader import read_version
 from .release import infer_release
@@ -110,6 +109,8 @@ class SpareMemberReader:
         return replace(spare, databases=known.databases, databases_problem=known.databases_problem)
 
     async def _read_databases(self, spare: api.SpareMember) -> api.SpareMember:
+        from .maintenance.stored_databases import list_stored_databases  # noqa: PLC0415 - its library is large
+
         data_path = next(node.data_path for node in self._layout.nodes if node.name == spare.name)
         try:
             host = MemberHost(spare.name, self._context)

@@ -42,6 +42,10 @@ def test_no_command_loads_textual_or_a_vendor_library_before_it_runs() -> None:
     assert not loaded(EVERY_VERB) & {"textual", "pymongo", "asyncssh", "httpx"}
 
 
+def test_the_usual_plugins_load_no_library_that_a_healthy_site_does_not_need() -> None:
+    assert not loaded("import sys, plugins.mongodb, plugins.probe, plugins.systemd") & {"cramjam", "html", "yaml"}
+
+
 def test_without_a_command_no_command_is_loaded() -> None:
     assert not loaded("import sys, console.cli") & {"textual", "rich", "sqlite3", "psutil"}
 
