@@ -393,6 +393,28 @@ CASES = {
         ],
         "done: Start lb1",
     ),
+    "a standby is needed while a member recovers": (
+        Site(shares_machines=True),
+        [Act("move-address", "lb1"), Fault("slow start", "db1"), Wait(12), Fault("power cut", "lb2"), FollowCard()],
+        "run start lb1",
+    ),
+    "a server crashes behind an unread holder whose standby is out": (
+        Site(admin_servers=("app1",)),
+        [Act("stop", "lb2"), Fault("console link", "lb1"), Wait(12), Fault("crash", "app1"), FollowCard()],
+        "run start app1",
+    ),
+    "the start of a standby beside an unread holder and an empty backend": (
+        Site(admin_servers=("app1",)),
+        [
+            Act("stop", "lb2"),
+            Fault("console link", "lb1"),
+            Wait(12),
+            Fault("crash", "app1"),
+            Wait(6),
+            Act("start", "lb2"),
+        ],
+        "done: Start lb2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -105,7 +105,7 @@ def check(as_json: bool) -> None:
 
 def list_checked_findings(snapshot: Snapshot) -> tuple[Finding, ...]:
     findings = sort_findings((*detect_nodes_not_read_yet(snapshot), *snapshot.findings, *check_requirements(snapshot)))
-    return put_quickest_repair_first(findings, snapshot.repairs)
+    return put_quickest_repair_first(findings, snapshot)
 
 
 def has_critical_fault(snapshot: Snapshot, findings: Iterable[Finding]) -> bool:

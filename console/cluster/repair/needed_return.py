@@ -29,8 +29,11 @@ def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | No
     if step is None:
         return None
     subjects = [step.target, *(probe.name for probe in snapshot.probes)]
-    if snapshot.find_member(step.target):
-        subjects += (member.name for member in snapshot.replica_set.members if not member.up)
+    down = [member.name for member in snapshot.replica_set.members if not member.up]
+    if step.target in down:
+        subjects += down
+    elif any(may_be_recovering(name, snapshot) for name in down) and all(_is_lost(snapshot, name) for name in down):
+        subjects.append(snapshot.replica_set.title)  # it can only be waited for
     return step if finding.subject in subjects or _is_lost(snapshot, finding.subject) else None
 
 

@@ -9,7 +9,8 @@ from console.change.actions.pools.down_balancers import list_backend_servers
 from console.change.model.evaluation import evaluate_checks, evaluate_health
 from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_virtual_addresses
-from console.cluster.snapshot import Snapshot, SuccessState, sum_sessions
+from console.cluster.service.requests import list_failing_client_probes
+from console.cluster.snapshot import ProbeFailure, Snapshot, SuccessState, sum_sessions
 from console.cluster.text import join_names, pluralize
 from console.values.immutable import Immutable
 
@@ -98,7 +99,7 @@ class FailoverServiceInState(Immutable, Proof, tag="HasFailover"):
     def _may_peer_hold_address(self, snapshot: Snapshot, since_s: float) -> bool:
         """A host in the election would take a free address. After it has left, only a new success shows a holder."""
         if self.is_failover_running:
-            return not snapshot.availability.requests.is_failing
+            return all(probe.failure is not ProbeFailure.UNREACHED for probe in list_failing_client_probes(snapshot))
         fresh = (probe for probe in snapshot.probes if not (probe.balancer or is_outdated(probe.age_s, since_s)))
         return any(probe.result is SuccessState.YES for probe in fresh)
 
