@@ -56,7 +56,6 @@ from console.cluster.snapshot.activity import Activity, Effect
 from console.config.clusterfile import ClusterFile
 from console.config.node_names import AmbiguousNameError, complete_node_name
 from console.connections.row import ConnectionTestResult
-from console.connections.run import run_connection_test
 from console.instances.plugin_instances import PluginInstances
 from console.instances.sudo_password import HostQuestion
 from console.monitor import Monitor, create_plugins, start_polling
@@ -202,6 +201,8 @@ class Session(Monitor):
 
     def test_connections(self) -> AsyncGenerator[ConnectionTestResult]:
         """Test the connections of the current cluster file, with new connections; close the generator after use."""
+        from console.connections.run import run_connection_test  # noqa: PLC0415 - to start faster
+
         return run_connection_test(self.file.path, self.file.plugins, self._state_dir, check_journal)
 
     async def resolve_and_refresh_target(

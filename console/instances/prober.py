@@ -18,13 +18,13 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from console.cluster.evidence.masking import mask_log_text
 from console.cluster.service.comparison import has_too_many_failures
 from console.cluster.service.probe_slowdown import ProbeSlowdownDetector
 from console.cluster.snapshot import Probe, ProbeFailure, SuccessState, Traffic
 from console.cluster.snapshot.traffic import ErrorPage
 from console.cluster.text import clean
 from console.ports.protocols import ProbePort, ProbeReply, ProbesOtherAddress
+from console.system.imports import load_log_masking
 from console.system.tasks import TaskOwner, run_together
 from console.values.reason import TUNNEL_FAILURES, ReasonCode, classify
 
@@ -230,7 +230,8 @@ def _add_failure(probe: Probe, result: SuccessState, reply: ProbeReply) -> Probe
     """The page is masked like a log, because its title may be the text of an exception."""
     page = None
     if reply.status and (reply.page_title or reply.retry_after):
-        title, retry_after = (clean(mask_log_text(text)) for text in (reply.page_title, reply.retry_after))
+        mask = load_log_masking().mask_log_text
+        title, retry_after = (clean(mask(text)) for text in (reply.page_title, reply.retry_after))
         page = ErrorPage(status=reply.status, title=title, retry_after=retry_after)
     return replace(probe, result=result, failure=reply.failure, reason=reply.reason, page=page)
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from console.system.error import OperatorError
-from console.system.files import is_missing
+from console.system.files import format_file_uri, is_missing
 
 FORMAT_VERSION = 1
 SQLITE_APPLICATION_ID = int.from_bytes(b"WKRC")
@@ -65,7 +65,7 @@ class Database:
         """The tables in which a read has skipped something."""
         self.unpack_budget_bytes = INITIAL_UNPACK_BUDGET_BYTES
         """How much more may be unpacked than the size of the stored data justifies."""
-        uri = f"{path.absolute().as_uri()}?{options}"
+        uri = f"{format_file_uri(path)}?{options}"
         self.connection = sqlite3.connect(uri, uri=True, timeout=BUSY_TIMEOUT_S, check_same_thread=False)
 
     @classmethod

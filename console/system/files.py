@@ -8,6 +8,7 @@ import stat
 import tempfile
 from contextlib import suppress
 from pathlib import Path
+from urllib.parse import quote
 
 
 def expand_home(path: str | Path) -> Path:
@@ -127,3 +128,8 @@ def describe_world_writable_risk(path: Path) -> str:
         if replaceable and os.access(folder, os.W_OK):  # not on a read-only filesystem
             return f"every user of this machine can replace it. Run `chmod o-w {folder}`"
     return ""
+
+
+def format_file_uri(path: Path) -> str:
+    """Like `Path.as_uri`, which loads an HTTP client from Python 3.14 on."""
+    return f"file://{quote(bytes(path.absolute()))}"

@@ -23,7 +23,6 @@ from .config import read_config
 from .configuration_check import list_process_files, verify_configuration
 from .discovery import ConfigReader
 from .grant import add_script_step
-from .new_host import compare_hosts
 from .proxies import ProxyConfig
 from .raw import fetch_documents
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
@@ -186,6 +185,8 @@ class HAProxy(ServerCommands):
         return await read_offered_certificates(reader, self._settings.config, await self._find_process_id(), names)
 
     async def compare_new_balancer(self, new: api.NewBalancer) -> api.Preparation:
+        from .new_host import compare_hosts  # noqa: PLC0415 - to start faster
+
         paths = await self._list_loaded_files() or [self._settings.config]
         return await compare_hosts(self._name, new, self._settings, paths, self._units)
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from console.change.journal.record import SCHEMA_VERSION, JournalError
+from console.system.files import format_file_uri
 
 RecordRow = tuple[int, bytes, bytes, bytes]
 """seq, prev, body, hash"""
@@ -41,7 +42,7 @@ MIN_SEQUENCE_NUMBER = -(2**63)
 
 def connect(path: Path, read_only: bool) -> sqlite3.Connection:
     """Open the file; readers open it writable too, which SQLite needs to roll back an interrupted write."""
-    uri = f"{path.absolute().as_uri()}?mode=rw"
+    uri = f"{format_file_uri(path)}?mode=rw"
     connection = sqlite3.connect(uri, uri=True, timeout=BUSY_TIMEOUT_S, isolation_level=None, check_same_thread=False)
     try:
         if sqlite3.sqlite_version_info < MIN_SQLITE_FOR_STRICT_TABLES:
