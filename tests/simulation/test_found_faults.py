@@ -413,7 +413,7 @@ CASES = {
             Wait(6),
             Act("start", "lb2"),
         ],
-        "done: Start lb2",
+        "after step 3 of 3: some requests fail (no server of admin is in service)",
     ),
     "a reload without a standby": (
         Site(balancer_count=1),
