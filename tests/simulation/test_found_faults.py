@@ -415,6 +415,11 @@ CASES = {
         ],
         "after step 3 of 3: some requests fail (no server of admin is in service)",
     ),
+    "the start of a load balancer with broken TLS beside one that hangs": (
+        Site(),
+        [Act("stop", "lb1"), Fault("harmful file", "lb1"), Fault("hang", "lb2"), FollowCard()],
+        "requests fail now (site: TLS",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -233,6 +233,10 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         notes = [note] if restore.disabled_servers else []
     if not snapshot.probes:
         notes.append(f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients.")
+    elif all(peer.health is not Health.UP for peer in snapshot.balancers if peer.name != name):
+        notes.append(
+            f"No peer of {name} answers, so it may get the clients. A fault that its test misses reaches them at once."
+        )
     if not service_runs and len(snapshot.balancers) > 1:
         notes.append(f"A server that was configured elsewhere while {name} was down is not added to it.")
     if _may_unread_peer_serve(snapshot, name):
