@@ -1,6 +1,6 @@
 """Sends the probes to the own address of each load balancer, to find one that would fail clients of a virtual address.
 
-Invariant: a load balancer has a fault only if a peer does better in the same test. What all share has another cause,
+Invariant: a load balancer has a fault only if the same test has a better result. What all share has another cause,
 such as failing servers, or a probe whose name and certificate belong to a CDN in front of them.
 
 1. It has a fault if it does not listen on a virtual address and port on which a peer listens.
@@ -10,6 +10,7 @@ such as failing servers, or a probe whose name and certificate belong to a CDN i
 4. A new fault must show in CONFIRMING_ROUNDS rounds in a row.
 5. A request that timed out is repeated if that host has answered the one before, or if this console was too busy.
    Otherwise one slow answer would hide a fault.
+6. While no peer answers, a standby that fails TLS is compared with its own last success.
 
 Example: lb1 answers under the site's name, and the certificate of lb2 has expired. lb2 has a fault by rule 2. If both
 refuse connections to their own addresses and listen on the virtual one, both are not checked by rule 3.
@@ -82,6 +83,7 @@ class StandbyProber:
         self._count_reply = count_reply
         self._explains_timeout = explains_timeout
         self._answering_targets: set[tuple[Prober, str]] = set()
+        self._last_successes: dict[tuple[Prober, str], ProbeReply] = {}
         self._site_probers = [p for p in plugins.probers if not p.balancer and supports(p.port, ProbesOtherAddress)]
         self._own_probers = {p.balancer: p for p in plugins.probers if p.balancer in plugins.failover_plugins}
         self.faulty_nodes: set[str] = set()
@@ -123,8 +125,19 @@ class StandbyProber:
             if is_doubtful and are_peers_silent and not sample.is_bound_to_virtual_address:
                 held = ((peer.host.node, address) for peer in peers for address in peer.host.held_addresses)
                 references = [await self._send(node, prober, address) for node, address in held]
-            results.append(_judge(sample, peers, references))
+            results.append(_judge(sample, peers, self._add_own_past(prober, sample, references)))
         return results
+
+    def _add_own_past(self, prober: Prober, sample: _Sample, references: list[ProbeReply]) -> list[ProbeReply]:
+        """Rule 6."""
+        key = prober, sample.host.node
+        if _rate(sample.reply) is _Quality.GOOD:
+            self._last_successes[key] = sample.reply
+        is_untrusted_standby = _rate(sample.reply) is _Quality.UNTRUSTED and not sample.host.held_addresses
+        are_peers_silent = all(_rate(reply) is _Quality.MISSING for reply in references)
+        if is_untrusted_standby and are_peers_silent and key in self._last_successes:
+            return [self._last_successes[key]]
+        return references
 
     async def _run_own_probes(self, hosts: Sequence[FailoverStatus]) -> list[StandbyResult]:
         """The probes that the cluster file gives to single load balancers."""

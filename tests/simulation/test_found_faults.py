@@ -418,7 +418,17 @@ CASES = {
     "the start of a load balancer with broken TLS beside one that hangs": (
         Site(),
         [Act("stop", "lb1"), Fault("harmful file", "lb1"), Fault("hang", "lb2"), FollowCard()],
-        "requests fail now (site: TLS",
+        "lb1 takes no virtual address",
+    ),
+    "the holder hangs, and its standby has broken TLS": (
+        Site(),
+        [Fault("harmful file", "lb2"), Fault("hang", "lb1"), Wait(12), Act("reload", "lb2"), FollowCard()],
+        "clients would fail on lb2",
+    ),
+    "the start of a load balancer with broken TLS beside one without power": (
+        Site(),
+        [Act("stop", "lb1"), Fault("harmful file", "lb1"), Fault("power cut", "lb2"), FollowCard()],
+        "run start lb1",
     ),
     "a reload without a standby": (
         Site(balancer_count=1),
