@@ -430,6 +430,11 @@ CASES = {
         [Act("stop", "lb1"), Fault("harmful file", "lb1"), Fault("power cut", "lb2"), FollowCard()],
         "run start lb1",
     ),
+    "one step ends the outage of writes, and a second that of a backend": (
+        Site(admin_servers=("app1",)),
+        [Act("stop", "db1"), Fault("slow start", "db2"), Wait(12), Fault("crash", "app1"), FollowCard(2)],
+        "done: Start app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

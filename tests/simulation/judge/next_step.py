@@ -8,6 +8,8 @@ from tests.simulation.judge.exceptions import has_hidden_fault
 from tests.simulation.world.interventions import intervene, list_interventions
 from tests.simulation.world.world import World
 
+QUICK_REPAIR_S = 20.0
+"""Enough for a usual start and an election."""
 REMEDIES_BY_ROLE = {
     "app": ("start", "restart", "ready"),
     "balancer": ("start", "restart", "reload", "move-address"),
@@ -47,3 +49,14 @@ def list_remedies(world: World) -> Iterator[tuple[str, str]]:
         intervene(repaired, action, target)
         if not _has_outage(settle(repaired)):
             yield action, target
+
+
+def is_quicker(step: tuple[str, str], remedy: tuple[str, str], world: World) -> bool:
+    """The step ends an outage for which the remedy would only wait, as during the long recovery of a member."""
+    if step not in list_interventions(world, REMEDIES_BY_ROLE):
+        return False
+    with_step, with_remedy = world.copy(), world.copy()
+    for repaired, (action, target) in ((with_step, step), (with_remedy, remedy)):
+        intervene(repaired, action, target)
+        repaired.advance(QUICK_REPAIR_S)
+    return bool(list_working(with_step) - list_working(with_remedy))

@@ -11,7 +11,13 @@ from console.system.waiting import wait_until
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE, hide_untried_faults
 from tests.simulation.judge.losses import judge_survival, judge_tolerance
-from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, judge_missed_remedy, list_remedies
+from tests.simulation.judge.next_step import (
+    has_lasting_outage,
+    is_quicker,
+    judge_advice,
+    judge_missed_remedy,
+    list_remedies,
+)
 from tests.simulation.operator.desk import Desk
 from tests.simulation.operator.runbooks import RunbookOperator
 
@@ -86,6 +92,8 @@ async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | No
     if step.action and (step.action, step.target) in list_remedies(hide_untried_faults(world)):
         return None
     for action, target in list(list_remedies(world)):
+        if is_quicker((step.action, step.target), (action, target), world):
+            continue
         if not isinstance(await desk.read_plan(action, target, {}), str):
             return action, target
     return None
