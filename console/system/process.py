@@ -14,6 +14,8 @@ from console.system.imports import load_psutil
 
 RECORD_ORIGIN_KEY = "origin"
 """In a record that a takeover has copied: who wrote it first, when, and with which hash."""
+START_TICKS_INDEX = 19
+"""`starttime` of proc_pid_stat(5), counted from the field after the name."""
 START_TIME_TOLERANCE_S = 1.5
 """Tolerance for the start time of a process: the kernel reports its own start in whole seconds."""
 
@@ -56,6 +58,9 @@ def read_boot_id() -> str:
 
 def _read_start_s(pid: int) -> float:
     """Start of a process in seconds since boot, independent of changes to the wall clock."""
+    with suppress(OSError):  # on Linux, a console then need not load psutil
+        fields_after_name = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+        return round(int(fields_after_name[START_TICKS_INDEX]) / os.sysconf("SC_CLK_TCK"), 3)
     psutil = load_psutil()
     return round(float(psutil.Process(pid).create_time() - psutil.boot_time()), 3)
 
