@@ -435,6 +435,11 @@ CASES = {
         [Act("stop", "db1"), Fault("slow start", "db2"), Wait(12), Fault("crash", "app1"), FollowCard(2)],
         "done: Start app1",
     ),
+    "the last server hangs, and its peer exits during maintenance": (
+        Site(server_count=2),
+        [Act("maint", "app2"), Fault("hang", "app1"), Fault("crash", "app2"), FollowCard()],
+        "done: Restart app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -68,10 +68,17 @@ def list_actions(
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone
         candidates.sort(key=lambda candidate: candidate.action == "step-down")
+    candidates.sort(key=lambda candidate: candidate.target not in suspects and _may_stay_out(candidate, snapshot))
     postponed = {(c.action, c.target) for c in candidates if c.needs_correction}
     candidates = [c for c in candidates if c.needs_correction or (c.action, c.target) not in postponed]
     possible = (c for c in candidates if c.action not in HOST_ACTIONS or not is_host_silent(c.target, snapshot))
     return [_shorten_wait_for_sessions(candidate, snapshot) for candidate in dict.fromkeys(possible)]
+
+
+def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
+    """A server that is in maintenance may need a second step after its start."""
+    server = snapshot.find_app_server(candidate.target) if candidate.action == "start" else None
+    return server is not None and is_out_of_service(server)
 
 
 def _shorten_wait_for_sessions(candidate: Candidate, snapshot: Snapshot) -> Candidate:
