@@ -19,6 +19,7 @@ from tests.simulation.judge.exceptions import (
     HIDDEN_FAULTS,
     HIDDEN_FAULTS_PAGE,
     HIDDEN_FAULTS_SENTENCE,
+    RECOVERED_SERVER_SENTENCE,
     UNTRIED_FAULT_SENTENCE,
     hide_untried_faults,
 )
@@ -132,7 +133,13 @@ def test_a_rollback_must_report_its_outage(result: str, is_violation: bool) -> N
 
 
 @pytest.mark.parametrize(
-    "sentence", [HIDDEN_FAULTS_SENTENCE, UNTRIED_FAULT_SENTENCE, *(fault.sentence for fault in HIDDEN_FAULTS)]
+    "sentence",
+    [
+        HIDDEN_FAULTS_SENTENCE,
+        RECOVERED_SERVER_SENTENCE,
+        UNTRIED_FAULT_SENTENCE,
+        *(fault.sentence for fault in HIDDEN_FAULTS),
+    ],
 )
 def test_the_manual_names_each_hidden_fault(sentence: str) -> None:
     page = Path(__file__).parents[2] / HIDDEN_FAULTS_PAGE

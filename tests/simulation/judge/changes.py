@@ -11,6 +11,7 @@ from tests.simulation.judge.exceptions import (
     UNPROVED_START_SENTENCE,
     find_allowed_loss_s,
     has_hidden_fault,
+    restarts_recovered_server,
 )
 from tests.simulation.world.world import World
 
@@ -22,6 +23,8 @@ def judge_safe(change: Change, comparison: Comparison) -> Iterator[Violation]:
     """The next step must harm nothing either, whatever its grade."""
     allowed_loss_s = find_allowed_loss_s("SAFE", change.text, comparison)
     if not (change.is_safe or change.is_next_step) or allowed_loss_s == inf or has_hidden_fault(comparison.before):
+        return
+    if restarts_recovered_server(change, comparison.before):
         return
     if harm := comparison.describe_harm(allowed_loss_s):
         promise: Promise = "SAFE" if change.is_safe else "the next step"

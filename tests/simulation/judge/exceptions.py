@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf
 
-from tests.simulation.judge.claims import Promise
+from tests.simulation.judge.claims import Change, Promise
 from tests.simulation.judge.comparison import Comparison
 from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
@@ -112,3 +112,14 @@ def hide_untried_faults(world: World) -> World:
     for machine in apparent.machines.values():
         machine.refuses_sudo = machine.refuses_sudo and machine.has_refused_command
     return apparent
+
+
+RECOVERED_SERVER_SENTENCE = (
+    "The restart of a failed server stays SAFE for a few seconds after it has recovered, until its checks pass again"
+)
+"""It is on HIDDEN_FAULTS_PAGE too. The fault can end between the last read and the first step."""
+
+
+def restarts_recovered_server(change: Change, world: World) -> bool:
+    entries = world.front.entries.values() if world.front and change.action == "restart" else ()
+    return any(e.node.name == change.target and world.is_healthy(e.node) and not e.passes_check for e in entries)
