@@ -440,6 +440,11 @@ CASES = {
         [Act("maint", "app2"), Fault("hang", "app1"), Fault("crash", "app2"), FollowCard()],
         "done: Restart app1",
     ),
+    "the release of a lock on the preferred member": (
+        Site(members="preferred"),
+        [Act("step-down", "", {"keep-away": "no"}), Fault("backup lock", "db1"), FollowCard()],
+        "done: Release",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import ReleaseBackupLock
+from console.change.actions.members.elections import announce_takeover
 from console.change.model.action import Action, ParameterValue
 from console.change.model.evaluation import InspectionProofMixin
 from console.change.model.plan import Plan, Step
@@ -67,7 +68,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         steps=(step,),
         impact=checks.assess_no_downtime_change(snapshot, loss, step.op.predict_snapshot(snapshot)),
         state_fingerprint=((f"{target} backup lock", lock),),
-        notes=tuple(notes),
+        notes=(*notes, *announce_takeover(snapshot, member, "the release")),
     )
 
 

@@ -28,6 +28,7 @@ from console.change.actions.maintenance.data_proofs import (
 from console.change.actions.maintenance.operations import MoveDataFilesAside
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import describe_sync_duration
+from console.change.actions.members.elections import announce_takeover
 from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.nodes.checks import check_service, check_service_permission
 from console.change.actions.nodes.operations import StartOrStopService
@@ -178,7 +179,6 @@ def _make_steps(node: Node, data: DataDirectoryInfo, deadline_s: float) -> Itera
 
 def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | None) -> Iterator[str]:
     name = member.name
-    primary = snapshot.replica_set.primary
     yield f"There is no rollback once {name} has started again. Its old data stays until `delete-old-data {name}`."
     if member.health is not Health.UP:
         yield f"If {name} has writes that never reached the other members, they remain only in its old data."
@@ -188,8 +188,7 @@ def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | No
     if estimate := describe_sync_duration(snapshot.replica_set):
         yield estimate
     yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
-    if primary and member.priority > primary.priority:
-        yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the sync."
+    yield from announce_takeover(snapshot, member, "the sync")
 
 
 def suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:

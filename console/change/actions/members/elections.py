@@ -4,7 +4,7 @@ The member gets the priority of the next Primary, because MongoDB calls an elect
 freeze, that survives a restart. Unlike priority 0, the member can still take over if the Primary fails.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from msgspec.structs import replace
@@ -90,6 +90,14 @@ def _add_priority_step(plan: Plan, snapshot: Snapshot, member: Member, priority:
         steps=(*plan.steps[:first], step, *plan.steps[first:]),
         notes=(*plan.notes, f"{member.name} keeps priority {priority:g} until `unfreeze {member.name}`."),
     )
+
+
+def announce_takeover(snapshot: Snapshot, member: Member, event: str) -> Iterator[str]:
+    """For each plan after which this member can be elected again."""
+    primary = snapshot.replica_set.primary
+    if primary and member.priority > primary.priority:
+        reason = f"{member.name} has a higher priority than {primary.name}"
+        yield f"{reason}: it becomes Primary by an election after {event}."
 
 
 def _describe_elections(

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from console.change.actions.balancers.handover import add_steps_around_start
 from console.change.actions.balancers.proofs import BalancerUp
+from console.change.actions.members.elections import announce_takeover
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
 from console.change.actions.nodes.service import START_TIMEOUT_S, can_redirect_traffic, is_down, make_start_step
@@ -179,14 +180,13 @@ def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
 
 def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
     name = roles.node.name
-    primary = snapshot.replica_set.primary
     states = roles.app_server.admin_states - {Admin.READY} if roles.app_server else ()
     if states and not roles.server_to_enable:
         yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into service."
     if roles.server_to_enable:
         yield from reload.list_admin_state_reset_notes(snapshot, roles.server_to_enable, Admin.READY, {})
-    if roles.member and primary and roles.member.priority > primary.priority:
-        yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the start."
+    if roles.member:
+        yield from announce_takeover(snapshot, roles.member, "the start")
     drained = [s.name for s in snapshot.app_servers if s.admin_states - {Admin.READY}] if roles.balancer else []
     if drained and not find_failover_status(snapshot, name):
         names = join_names(drained)
