@@ -161,7 +161,6 @@ def detect_unresolved_server(snapshot: Snapshot) -> Iterator[Finding]:
     title="{subject} follows a server that is out of service",
     layer=Layer.SERVER,
     step="enable the server that {subject} tracks",
-    advice="enable the server that it tracks",
     scope=DiagnosisScope.SERVER,
 )
 def detect_inherited_state(snapshot: Snapshot) -> Iterator[Finding]:

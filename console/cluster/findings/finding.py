@@ -14,8 +14,6 @@ from console.values.immutable import Immutable
 
 DetectorParams = ParamSpec("DetectorParams")
 DEFAULT_NEXT_STEP = "read the details of {subject}"
-READ_ERRORS_STEP = "read the errors of all nodes"
-"""This step opens the log view."""
 DIAGNOSIS_FAILED_CODE = "diagnosis-failed"
 
 LOG = logging.getLogger(__name__)
@@ -131,6 +129,7 @@ class NextStep(Immutable, kw_only=True):
         return bool(self.action or self.runbook or edits_file or self.opens_unfinished_runs or self.view)
 
 
+READ_ERRORS_STEP = NextStep(label="read the errors of all nodes", view="logs")
 StepProposal = str | NextStep | Callable[[Finding, Snapshot], NextStep | None]
 """An instruction, a fixed step, or a function that returns None if its step does not apply."""
 
@@ -183,6 +182,7 @@ def register_diagnosis(
     ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
     rank_by_severity = {severity: rank for severity, rank in ranks.items() if rank is not None}
     steps = step if isinstance(step, tuple) else (step,)
+    instruction = steps[-1].label if isinstance(steps[-1], NextStep) else str(steps[-1])
 
     def declare(function: Callable[DetectorParams, Iterator[Finding]]) -> Callable[DetectorParams, Iterator[Finding]]:
         @wraps(function)
@@ -199,7 +199,7 @@ def register_diagnosis(
             rank_by_severity=rank_by_severity or {Severity.WARNING: FindingRank.REDUNDANCY},
             layer=layer,
             steps=steps,
-            advice=advice or str(steps[-1]).replace("{subject}", "it"),
+            advice=advice or instruction.replace("{subject}", "it").replace("{hosts}", "it"),
             scope=scope,
             is_based_on_timeouts=is_based_on_timeouts,
             detect=detect,

@@ -63,7 +63,7 @@ def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
     incident=IncidentText("the data disk of {} was full", Precision.REASON),
     warning=FindingRank.DATA_AT_RISK + 5,
     layer=Layer.HOST,
-    step=suggest_disk_repair,
+    step=lambda finding, snapshot: suggest_disk_repair(snapshot, finding.subject),
     advice="delete other files or enlarge the disk, then `start NODE`",
 )
 def detect_full_data_disk(snapshot: Snapshot) -> Iterator[Finding]:

@@ -232,7 +232,6 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     critical=FindingRank.OUTAGE,
     layer=Layer.BALANCER,
     step="raise the limit of connections on {hosts}",
-    advice="raise the limit of connections on it",
 )
 def detect_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """New clients must wait, because a frontend or its process is at a limit of connections or of their rate."""

@@ -28,7 +28,6 @@ from console.cluster.snapshot import (
 from console.cluster.text import join_names
 from console.values.reason import ReasonCode, classify
 
-OPEN_LOG_VIEW = NextStep(label=READ_ERRORS_STEP, view="logs")
 UNREPAIRED_CODE = "server-not-repaired"
 
 
@@ -57,7 +56,7 @@ def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | 
     """A start does not help a member that is down for another reason than a closed port or silence."""
     member = snapshot.find_member(finding.subject)
     is_unusual = member and member.reason and classify(member.reason).code is ReasonCode.OTHER
-    return OPEN_LOG_VIEW if is_unusual else None
+    return READ_ERRORS_STEP if is_unusual else None
 
 
 def suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -198,11 +197,7 @@ def describe_disk_repair(node: Node) -> str:
     return f"delete other files on that disk (never those of the database), or {enlarge}"
 
 
-def suggest_disk_repair(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    return _suggest_disk_repair(snapshot, finding.subject)
-
-
-def _suggest_disk_repair(snapshot: Snapshot, name: str) -> NextStep:
+def suggest_disk_repair(snapshot: Snapshot, name: str) -> NextStep:
     node = snapshot.find_node(name)
     if node and node.data_disk and not node.data_disk.lacks_space:
         return NextStep(label=f"free inodes on {name}, then start it")
@@ -251,7 +246,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
             unread.append(name)
     if unread:
         return NextStep(label=f"wait until the service of {unread[0]} has been read", is_final=True)
-    return _suggest_disk_repair(snapshot, full[0]) if full else None
+    return suggest_disk_repair(snapshot, full[0]) if full else None
 
 
 def _is_failing(snapshot: Snapshot, name: str) -> bool:

@@ -131,7 +131,6 @@ def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     title="{subject} is storing the writes that have waited",
     critical=FindingRank.OUTAGE,
     step=NextStep(label="wait a few seconds", is_final=True),
-    advice="wait a few seconds",
 )
 def detect_write_backlog(snapshot: Snapshot) -> Iterator[Finding]:
     """Writes are no longer blocked, but new ones still wait behind those that have piled up."""

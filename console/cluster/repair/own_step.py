@@ -22,7 +22,7 @@ from console.cluster.findings.finding import (
 )
 from console.cluster.findings.renamed_units import suggest_new_unit
 from console.cluster.findings.slow_requests import SLOWDOWN_CODE
-from console.cluster.findings.steps import OPEN_LOG_VIEW, suggest_action, suggest_starting_any_node
+from console.cluster.findings.steps import suggest_action, suggest_starting_any_node
 from console.cluster.findings.unfinished_runs import has_unfinished_run
 from console.cluster.removed_nodes import is_removed_and_off
 from console.cluster.repair.corrections import describe_correction
@@ -50,7 +50,7 @@ def propose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
 
 def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     if finding.is_paused:
-        return OPEN_LOG_VIEW
+        return READ_ERRORS_STEP
     if finding.fix_action:
         action, _, target = finding.fix_action.partition(" ")
         # A server that was stopped cannot be made ready before it is started.
@@ -59,9 +59,7 @@ def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     declared = FINDING_TYPES.get(finding.code)
     proposals = (each(finding, snapshot) if callable(each) else each for each in (declared.steps if declared else ()))
     step = next(filter(None, proposals), DEFAULT_NEXT_STEP)
-    if isinstance(step, NextStep):
-        return step
-    return OPEN_LOG_VIEW if step == READ_ERRORS_STEP else NextStep(label=_fill_in(step, finding, snapshot))
+    return step if isinstance(step, NextStep) else NextStep(label=_fill_in(step, finding, snapshot))
 
 
 def _fill_in(instruction: str, finding: Finding, snapshot: Snapshot) -> str:
@@ -81,7 +79,7 @@ def _apply_evidence(step: NextStep, finding: Finding, snapshot: Snapshot) -> Nex
     if (step.action == "start" or not step.can_be_opened) and any(end.is_own_failure or end.resource for end in ends):
         return replace(step, label=f"{describe_correction(finding, snapshot, (name,)).instruction}, then start it")
     if step.action in REMOVING_ACTIONS and lacks_workers(evidence):
-        step = OPEN_LOG_VIEW
+        step = READ_ERRORS_STEP
     is_search = step.view == "logs" or (not step.can_be_opened and get_layer(finding) in REQUEST_LAYERS)
     best = evidence.facts[0]
     if (is_search or step.action in (*REMOVING_ACTIONS, "add-server")) and _do_operations_explain(
