@@ -103,7 +103,7 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
     if problem.code == "address-holder-failing" and level is CauseLayer.REQUESTS:  # standbys are tested rarely
         return _is_interrupted(incident, "requests", snapshot.at)
     if problem.cause_layer < level:
-        return _explains(problem, incident, level, snapshot)
+        return _explains(problem, incident, causes, snapshot)
     if problem.cause_layer in (CauseLayer.NODE, CauseLayer.APPLICATION) and any(
         _failed_together(problem, other) for other in causes
     ):
@@ -140,8 +140,9 @@ def _has_stall_spread(problem: Problem, causes: Collection[Problem], snapshot: S
     return is_stalled_server(problem.subject, snapshot) and any(is_stalled_server(c.subject, snapshot) for c in causes)
 
 
-def _explains(problem: Problem, incident: Incident, level: CauseLayer, snapshot: Snapshot) -> bool:
+def _explains(problem: Problem, incident: Incident, causes: Sequence[Problem], snapshot: Snapshot) -> bool:
     """Whether the problem is the cause of an incident of which only consequences are known."""
+    level = causes[0].cause_layer
     noticed_at = incident.noticed_at
     if snapshot.at - noticed_at > MAX_CAUSE_DETECTION_DELAY:
         return False
@@ -151,7 +152,6 @@ def _explains(problem: Problem, incident: Incident, level: CauseLayer, snapshot:
         written_at = snapshot.replica_set.facts.last_acknowledged_at
         stops_writes = _lacks_writes(snapshot) or (primary is not None and primary.name == problem.subject)
         return level is CauseLayer.REPLICA_SET or (stops_writes and (written_at <= noticed_at if written_at else lasts))
-    causes = (other for other in incident.problems if other.cause_layer is level)
     return lasts and (level is CauseLayer.REQUESTS or any(_failed_together(problem, cause) for cause in causes))
 
 

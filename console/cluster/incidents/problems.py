@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from datetime import datetime
-from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -19,26 +18,19 @@ from console.cluster.incidents.incident import CauseLayer, Problem
 from console.cluster.snapshot import AppServer, Finding, Health, Member, Node, Severity, Snapshot
 from console.values.reason import ReasonCode, classify
 
-
-class _Place(NamedTuple):
-    """The stored form of a layer."""
-
-    level: CauseLayer
-    tier: str
-
-
-PLACE_BY_LAYER: dict[Layer | None, _Place] = {
-    Layer.HOST: _Place(CauseLayer.NODE, "node"),
-    Layer.MEMBER: _Place(CauseLayer.NODE, "replica_set"),
-    Layer.MAJORITY: _Place(CauseLayer.REPLICA_SET, "replica_set"),
-    Layer.WRITES: _Place(CauseLayer.REPLICA_SET, "replica_set"),
-    Layer.RECONNECTION: _Place(CauseLayer.REPLICA_SET, "replica_set"),
-    Layer.BALANCER: _Place(CauseLayer.NODE, "balancer"),
-    Layer.SERVER: _Place(CauseLayer.APPLICATION, "app"),
-    Layer.ANSWERS: _Place(CauseLayer.APPLICATION, "app"),
-    Layer.POOL: _Place(CauseLayer.REQUESTS, "app"),
-    Layer.ADDRESS: _Place(CauseLayer.REQUESTS, "balancer"),
+PLACE_BY_LAYER: dict[Layer | None, tuple[CauseLayer, str]] = {
+    Layer.HOST: (CauseLayer.NODE, "node"),
+    Layer.MEMBER: (CauseLayer.NODE, "replica_set"),
+    Layer.MAJORITY: (CauseLayer.REPLICA_SET, "replica_set"),
+    Layer.WRITES: (CauseLayer.REPLICA_SET, "replica_set"),
+    Layer.RECONNECTION: (CauseLayer.REPLICA_SET, "replica_set"),
+    Layer.BALANCER: (CauseLayer.NODE, "balancer"),
+    Layer.SERVER: (CauseLayer.APPLICATION, "app"),
+    Layer.ANSWERS: (CauseLayer.APPLICATION, "app"),
+    Layer.POOL: (CauseLayer.REQUESTS, "app"),
+    Layer.ADDRESS: (CauseLayer.REQUESTS, "balancer"),
 }
+"""The stored form of a layer: the level and the tier of its problems."""
 STORED_LAYERS = {
     "data-disk-full": Layer.MEMBER,
     "members-cut-off": Layer.MAJORITY,
@@ -47,12 +39,12 @@ STORED_LAYERS = {
 }
 """These are stored with what fails, and not with where the fault is."""
 PROBLEMS_WITHOUT_FINDING = {
-    "server-exited": (_Place(CauseLayer.NODE, "app"), "{} failed"),
+    "server-exited": ((CauseLayer.NODE, "app"), "{} failed"),
     "service-restarted": (PLACE_BY_LAYER[Layer.HOST], "{} exited and restarted automatically"),
     "all-balancers-down": (PLACE_BY_LAYER[Layer.ADDRESS], "all load balancers down"),
     "writes-interrupted": (PLACE_BY_LAYER[Layer.WRITES], "the Primary was unavailable"),
-    "requests-interrupted": (_Place(CauseLayer.REQUESTS, "cluster"), "unknown cause"),
-    "requests-stopped": (_Place(CauseLayer.REQUESTS, "cluster"), "unknown cause"),
+    "requests-interrupted": ((CauseLayer.REQUESTS, "cluster"), "unknown cause"),
+    "requests-stopped": ((CauseLayer.REQUESTS, "cluster"), "unknown cause"),
 }
 INCIDENT_TEXTS = {code: declared.incident for code, declared in FINDING_TYPES.items() if declared.incident}
 WAITING_WORDINGS = {"server-failing": "{} answered late", "requests-failing": "late answers in {}"}
@@ -70,14 +62,12 @@ def rank_problem(problem: Problem) -> tuple[int, bool, int, int, str]:
     return problem.cause_layer, code in INTERRUPTION_PROBLEM_CODES, precision, layer or Layer.SERVER, code
 
 
-def _get_place_and_wording(code: str) -> tuple[_Place, str]:
-    if code in PROBLEMS_WITHOUT_FINDING:
-        return PROBLEMS_WITHOUT_FINDING[code]
-    return PLACE_BY_LAYER[STORED_LAYERS.get(code, FINDING_TYPES[code].layer)], INCIDENT_TEXTS[code].wording
-
-
 def make_problem(code: str, subject: str, at: datetime, evidence: str = "") -> Problem:
-    (level, tier), wording = _get_place_and_wording(code)
+    if code in PROBLEMS_WITHOUT_FINDING:
+        (level, tier), wording = PROBLEMS_WITHOUT_FINDING[code]
+    else:
+        level, tier = PLACE_BY_LAYER[STORED_LAYERS.get(code, FINDING_TYPES[code].layer)]
+        wording = INCIDENT_TEXTS[code].wording
     return Problem(
         code=code,
         cause_layer=level,
@@ -133,14 +123,13 @@ def _is_recovering(finding: Finding, snapshot: Snapshot) -> bool:
 
 def _convert_finding(finding: Finding, snapshot: Snapshot) -> Iterator[Problem]:
     code = finding.code
-    place, _ = _get_place_and_wording(code)
-    part = index_components(snapshot).get((place.tier, finding.subject))
+    if code == "server-down" and has_exited(snapshot.find_app_server(finding.subject)):
+        code = "server-exited"
+    problem = make_problem(code, finding.subject, snapshot.at, finding.message)
+    part = index_components(snapshot).get((problem.tier, finding.subject))
     if code in UNCERTAIN_PROBLEM_CODES and part and part.age_s is None:
         return  # it is never read
     reason = classify(part.reason).code if part else None
-    if code == "server-down" and isinstance(part, AppServer) and has_exited(part):
-        code = "server-exited"
-    problem = make_problem(code, finding.subject, snapshot.at, finding.message)
     if code in ("member-down", "server-down") and reason is ReasonCode.NO_ANSWER:
         problem = replace(problem, message_template="{} stopped answering")
     if code in WAITING_WORDINGS and snapshot.availability.requests.is_waiting:
