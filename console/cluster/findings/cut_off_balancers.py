@@ -28,7 +28,6 @@ from console.cluster.snapshot import Finding, Health, Snapshot
 from console.cluster.text import join_names
 
 DOCS_SECTION_TITLE = "Load balancers"
-CUT_OFF_CODE = "balancer-cut-off"
 
 
 def link_to_cut_off_balancers(
@@ -45,7 +44,7 @@ def link_to_cut_off_balancers(
 
 
 @register_diagnosis(
-    CUT_OFF_CODE,
+    "balancer-cut-off",
     title="{subject} cannot reach any server",
     incident=IncidentText("{} could not reach any server"),
     critical=FindingRank.OUTAGE,

@@ -14,6 +14,7 @@ so pw1 is not silent.
 from collections.abc import Iterator
 
 from console.cluster.findings.replica_set import find_peers_that_reach_member
+from console.cluster.findings.sight import ClusterComponent
 from console.cluster.service.visibility import is_console_impaired, is_console_offline
 from console.cluster.snapshot import (
     Admin,
@@ -21,7 +22,6 @@ from console.cluster.snapshot import (
     Balancer,
     Health,
     Member,
-    Node,
     Snapshot,
     SuccessState,
 )
@@ -39,8 +39,6 @@ UNANSWERED_CODES = (
     ReasonCode.TUNNEL_LOST,
 )
 """Every other failure needs a machine that runs."""
-
-ReadPart = AppServer | Balancer | Member | Node
 
 
 def is_machine_silent(machine: MachineNodes, snapshot: Snapshot) -> bool:
@@ -70,7 +68,7 @@ def _is_lifeless(machine: MachineNodes, snapshot: Snapshot) -> bool:
     return not any(_is_reached_by_others(part, snapshot) for part in parts)
 
 
-def _list_read_parts(machine: MachineNodes, snapshot: Snapshot) -> Iterator[ReadPart]:
+def _list_read_parts(machine: MachineNodes, snapshot: Snapshot) -> Iterator[ClusterComponent]:
     if any(node.has_shell for node in machine.nodes):
         yield machine.latest_read_node
     for name in machine.node_names:
@@ -79,18 +77,18 @@ def _list_read_parts(machine: MachineNodes, snapshot: Snapshot) -> Iterator[Read
             yield member
 
 
-def _has_answered(part: ReadPart) -> bool:
+def _has_answered(part: ClusterComponent) -> bool:
     if part.health is Health.UP or classify(part.reason).code not in UNANSWERED_CODES:
         return True
     # A member is also down if the others miss it, and a host if its hypervisor reports that.
     return isinstance(part, AppServer | Balancer) and part.health is Health.DOWN and not _has_no_answer(part)
 
 
-def _has_no_answer(part: ReadPart) -> bool:
+def _has_no_answer(part: ClusterComponent) -> bool:
     return classify(part.reason).code is ReasonCode.NO_ANSWER
 
 
-def _is_reached_by_others(part: ReadPart, snapshot: Snapshot) -> bool:
+def _is_reached_by_others(part: ClusterComponent, snapshot: Snapshot) -> bool:
     if isinstance(part, Member):
         return bool(find_peers_that_reach_member(snapshot, part))
     if isinstance(part, Balancer):
