@@ -53,13 +53,15 @@ def is_server_useless(snapshot: Snapshot, server: AppServer) -> bool:
 def fails_every_request(snapshot: Snapshot, server: AppServer, entry: PoolMember) -> bool:
     """The load balancers see a fault at this address of the server, and count no success there.
 
-    Requests that only wait may still succeed, unless the server fails its own health check too.
+    Requests that only wait may still succeed, unless the server fails its own health check too. While its
+    program still answers, a second without a success may be chance, so the whole window counts.
     """
     faults, total = _observe_address(server, entry.address)
     if not faults or not (entry.fault or entry.traffic):  # without counters, its successes would not be seen
         return False
     if _fails_health_check(server, total):
-        return not total.succeeded_per_s
+        is_gone = classify(server.reason).code in (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED)
+        return not total.succeeded_per_s and (is_gone or not total.served)
     if entry.fault is Fault.ERRORS:
         return _has_only_failures(snapshot, total, total.failed + total.retried)
     return answers_only_errors(snapshot, server, entry.address)

@@ -24,6 +24,13 @@ CASES = {
     "requests wait": (Health.UP, Fault.STALLED, Traffic(waiting=9), IDLE, False),
     "it hangs": (Health.DOWN, Fault.STALLED, Traffic(waiting=9), IDLE, True),
     "unhealthy, but answers": (Health.DOWN, Fault.ERRORS, Traffic(failed=9, succeeded_per_s=2.0), IDLE, False),
+    "unhealthy, and a second without a success": (
+        Health.DOWN,
+        Fault.ERRORS,
+        Traffic(failed=9, succeeded=8),
+        IDLE,
+        False,
+    ),
     "only its health check fails": (Health.DOWN, None, Traffic(), IDLE, False),
     "unknown": (Health.UNKNOWN, None, Traffic(), IDLE, False),
 }
