@@ -43,6 +43,7 @@ class CardConsole(Console):
         """Each action and instruction that was carried out, without its grade."""
         self.verdicts: list[tuple[float, str]] = []
         """Each change of the headline on any screen, with its monotonic time."""
+        self.last_step_s = 0.0
         self.shown_steps: list[str] = []
         self.quotes: set[str] = set()
 
@@ -101,6 +102,7 @@ class CardConsole(Console):
         """A fault that changes makes the open plan outdated. The operator then returns to the card."""
         if not self._stays(lambda: OUTDATED_PLAN not in self.screen, READING_TIME_S):
             return False
+        self.last_step_s = time.monotonic()
         self._press_enter()
         if OUTDATED_PLAN not in self.screen:
             self._start_plan()

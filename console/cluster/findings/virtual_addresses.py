@@ -142,9 +142,10 @@ def detect_failing_standby(snapshot: Snapshot) -> Iterator[Finding]:
     """Clients would fail on a standby load balancer: the probes fail there, but not on its peers."""
     for host in (balancer.failover for balancer in snapshot.balancers if balancer.failover):
         fault = host.standby_result.fault if host.standby_result else ""
+        may_have_moved = host.was_read_before_recovery or not host.is_known or snapshot.is_being_changed(host.node)
         if host.standby_fault:
             yield make_warning(host.node, f"Clients would fail on the standby {host.node}: {fault}.")
-        elif fault and host.was_read_before_recovery and not find_client_fault(snapshot, host):
+        elif fault and may_have_moved and not find_client_fault(snapshot, host):
             # The site works again because this holder was repaired, or because it has lost its addresses.
             title = f"Clients may still fail on {host.node}"
             yield make_warning(host.node, f"{title}: {fault}.", title=title)

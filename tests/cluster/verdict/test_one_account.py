@@ -154,6 +154,12 @@ def test_a_certificate_that_only_the_holder_fails_is_its_fault_until_it_is_corre
     assert (incident.interruptions[0].duration_s, incident.duration_s) == (20, 40)
 
 
+def test_a_faulty_holder_is_not_healthy_while_it_gives_up_its_address() -> None:
+    result = StandbyResult(node="lb1", fault=MISSING_CHAIN)
+    stopping = FailoverStatus(node="lb1", addresses=HOLDER.addresses, reason="no answer", standby_result=result)
+    assert summarize(with_probes(make_snapshot(stopping, HOLDER), WORKING))[0] == "DEGRADED"
+
+
 def test_a_faulty_holder_keeps_its_fault_until_it_is_known_why_the_site_works_again() -> None:
     """The address may have moved. If lb1 still has it, only its own address fails, which clients do not use."""
     balancers = tuple(BalancerLine(name=name, plugin="nginx", failover="keepalived") for name in ("lb1", "lb2"))
