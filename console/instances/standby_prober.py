@@ -130,6 +130,8 @@ class StandbyProber:
 
     def _add_own_past(self, prober: Prober, sample: _Sample, references: list[ProbeReply]) -> list[ProbeReply]:
         """Rule 6."""
+        if sample.is_bound_to_virtual_address:
+            return references
         key = prober, sample.host.node
         if _rate(sample.reply) is _Quality.GOOD:
             self._last_successes[key] = sample.reply

@@ -445,6 +445,16 @@ CASES = {
         [Act("step-down", "", {"keep-away": "no"}), Fault("backup lock", "db1"), FollowCard()],
         "done: Release",
     ),
+    "the standby crashes during an outage of the servers": (
+        Site(server_count=2),
+        [Act("maint", "app2"), Fault("dead machine", "app1"), Wait(12), Fault("crash", "lb2"), FollowCard()],
+        "run ready app2",
+    ),
+    "a new server is missing on a holder that cannot be read": (
+        Site(admin_servers=("app1",)),
+        [Fault("console link", "lb1"), Wait(12), Act("add-server", "app9", {"hold": "1s"}), FollowCard()],
+        "can lose 0 application servers",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -6,6 +6,7 @@ from itertools import combinations
 from msgspec import field
 from msgspec.structs import asdict, replace
 
+from console.cluster.fault_tolerance.balancer_clients import is_standby
 from console.cluster.fault_tolerance.candidates import list_electable_members, predict_primary
 from console.cluster.fault_tolerance.capacity import PeakLoad, estimate_peak_load
 from console.cluster.fault_tolerance.machine_loss import (
@@ -92,7 +93,7 @@ def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
     """How many load balancers, servers, members and machines may be lost, one at a time; 0 if unknown."""
     spare_count_by_role = {
         "balancer": count_spare_balancers(snapshot),
-        "app": max(0, count_serving_servers(snapshot) - 1),
+        "app": 0 if _are_only_standbys_read(snapshot) else max(0, count_serving_servers(snapshot) - 1),
         "member": measure_quorum(snapshot.replica_set).tolerated_losses,
     }
     counts = limit_by_shared_services(snapshot.nodes, spare_count_by_role)
@@ -153,6 +154,12 @@ def describe_votes(snapshot: Snapshot, after: Quorum) -> str:
     if after.votes_up >= after.majority and not after.electable_count:
         return "no member can become Primary"
     return f"{after.votes_up} of {snapshot.replica_set.votes} votes, {after.majority} needed"
+
+
+def _are_only_standbys_read(snapshot: Snapshot) -> bool:
+    """The load balancer that has the clients may use other servers than they do."""
+    states = {balancer.health for balancer in snapshot.balancers if not is_standby(snapshot, balancer)}
+    return Health.UNKNOWN in states and Health.UP not in states
 
 
 def _count_spare_machines(snapshot: Snapshot) -> int:

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.balancer_clients import is_standby
+from console.cluster.fault_tolerance.balancer_clients import is_standby, list_other_holders
 from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend, group_by_state
 from console.cluster.fault_tolerance.virtual_addresses import (
     find_client_fault,
@@ -431,8 +431,13 @@ def list_failing_client_probes(snapshot: Snapshot) -> list[Probe]:
 
 
 def has_failing_client_probe(balancer: str, snapshot: Snapshot) -> bool:
-    """Whether an address fails that may lead to this load balancer."""
-    return any(probe.balancer in ("", balancer) for probe in list_failing_client_probes(snapshot))
+    """Whether an address fails that may lead to this load balancer. An error page comes from the holder."""
+    found = snapshot.find_balancer(balancer)
+    has_other_holder = found is not None and bool(list_other_holders(snapshot, found))
+    return any(
+        probe.balancer == balancer or not (probe.balancer or (has_other_holder and probe.failure is ProbeFailure.ERROR))
+        for probe in list_failing_client_probes(snapshot)
+    )
 
 
 def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
