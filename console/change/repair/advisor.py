@@ -19,6 +19,7 @@ from console.change.planning.planner import make_plan
 from console.change.repair.search import RepairSearch
 from console.change.review.required_confirmation import find_required_confirmation
 from console.change.sharing.checks import add_team_checks
+from console.cluster.findings.app import has_exited
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts
 from console.cluster.repair.order import add_repairs
@@ -85,6 +86,7 @@ class RepairAdvisor:
         self._noticed_at: dict[str, datetime] = {}
         """By subject, since the cluster was last healthy: a finding that comes and goes is new only once."""
         self._read_nodes: set[str] = set()
+        self._exited_servers: set[str] = set()
         self._unhealthy_at: dict[str, datetime] = {}
         """By server or member."""
         self._hung_servers: set[str] = set()
@@ -183,8 +185,11 @@ class RepairAdvisor:
         self._noticed_at = {subject: now for _, subject in keys} | self._noticed_at
 
     def _request_reads(self, searches: list[RepairSearch], snapshot: Snapshot, age_s: float) -> None:
-        """Services are read rarely, so that of each target is read once for these faults."""
+        """Services are read rarely, so that of each target is read once for these faults, and again after its exit."""
         poller = self._monitor.poller
+        exited = {server.name for server in snapshot.app_servers if has_exited(server)}
+        self._read_nodes -= exited - self._exited_servers
+        self._exited_servers = exited
         interval_s = min(MAX_INSPECTION_INTERVAL_S, max(MIN_INSPECTION_INTERVAL_S, age_s / INSPECTIONS_PER_AGE))
         for question in _collect_questions(searches):
             is_answered = snapshot.get_inspection(question).age_s is not None
