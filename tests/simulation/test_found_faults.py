@@ -455,6 +455,33 @@ CASES = {
         [Fault("console link", "lb1"), Wait(12), Act("add-server", "app9", {"hold": "1s"}), FollowCard()],
         "can lose 0 application servers",
     ),
+    "a crashed load balancer is started before one that is worked on": (
+        Site(),
+        [Act("stop", "lb1"), Fault("crash", "lb2"), FollowCard()],
+        "done: Start lb2",
+    ),
+    "a server exits while it fails for lack of a Primary": (
+        Site(
+            server_count=2,
+            balancer_count=1,
+            members="arbiter",
+            admin_servers=("app1",),
+            checks_database=True,
+            requests_per_s=0.5,
+        ),
+        [Act("stop", "app2"), Fault("dead machine", "db1"), Wait(6), Fault("crash", "app1"), FollowCard()],
+        "done: Start app1",
+    ),
+    "a machine returns, and its member is not identified yet": (
+        Site(shares_machines=True, shares_service=True, names_members=True),
+        [Fault("hang", "lb2"), Wait(1), Fault("power cut", "app1"), Wait(7), Reopen(), FollowCard(2)],
+        "ends: the machine of app1",
+    ),
+    "the crashed holder cannot be started while its standby is out": (
+        Site(),
+        [Act("move-address", "lb1"), Fault("sudo", "lb2"), Fault("crash", "lb2"), FollowCard(2)],
+        "done: Start lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -41,8 +41,10 @@ def detect_unassigned_address(snapshot: Snapshot) -> Iterator[Finding]:
     """A virtual address is on none of the hosts."""
     for shared in list_lost_addresses(snapshot):
         states = "; ".join(f"{host.title}: {host.role}" for host in shared.hosts)
-        stopped = [host.node for host in shared.hosts if not host.is_running]
-        name = min(stopped, key=lambda name: snapshot.find_planned_stop(name) is not None, default="")
+        down = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.DOWN}
+        stopped = [host for host in shared.hosts if not host.is_running or host.node in down]
+        stopped.sort(key=lambda host: (snapshot.find_planned_stop(host.node) is not None, host.is_stopped_and_disabled))
+        name = stopped[0].node if stopped else ""
         yield make_critical(
             shared.address, f"No host has the virtual address {shared.address} ({states}).", name and f"start {name}"
         )

@@ -213,6 +213,8 @@ def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot)
     if balancer.health is not Health.UP:
         if balancer.health is Health.DOWN or has_failing_client_probe(name, snapshot):
             yield Candidate("restart", name, Need.POSSIBLE)
+    elif finding.code == "address-without-holder" and balancer.failover and not balancer.failover.is_running:
+        yield Candidate("start", name, Need.OPTIONAL)
     elif any(frontend.closed for frontend in balancer.facts.frontends):
         yield Candidate("reload", name, Need.POSSIBLE)
     elif _fails_requests(finding, balancer, snapshot):

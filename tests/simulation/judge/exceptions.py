@@ -99,16 +99,17 @@ def has_hidden_fault(world: World) -> bool:
 
 
 UNTRIED_FAULT_SENTENCE = (
-    "Damaged data or a missing sudo rule may only show in a run, so the card can offer one step that fails"
+    "Damaged data, a wrong TLS setting or a missing sudo rule may only show in a run, so one step of the card can fail"
 )
 """It is on HIDDEN_FAULTS_PAGE too."""
 
 
 def hide_untried_faults(world: World) -> World:
-    """A copy that has these two faults only where a run has met them."""
+    """A copy that has these faults only where a run has met them."""
     apparent = world.copy()
     for process in apparent.processes.values():
         process.has_damaged_data = process.has_damaged_data and process.has_failed_last_start
+        process.has_harmful_file = process.has_harmful_file and process.has_loaded_harmful_file
     for machine in apparent.machines.values():
         machine.refuses_sudo = machine.refuses_sudo and machine.has_refused_command
     return apparent
