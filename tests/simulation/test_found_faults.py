@@ -482,6 +482,11 @@ CASES = {
         [Act("move-address", "lb1"), Fault("sudo", "lb2"), Fault("crash", "lb2"), FollowCard(2)],
         "done: Start lb1",
     ),
+    "the only server of a backend recovers during its maintenance": (
+        Site(admin_servers=("app1",)),
+        [Fault("hang", "app1", 40), Wait(12), Act("maint", "app1"), Wait(30), FollowCard()],
+        "done: Make app1 ready",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -7,6 +7,7 @@ from console.cluster.fault_tolerance.serving import find_failing_servers, group_
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
 from console.cluster.findings.history import ELECTION_CODE
+from console.cluster.findings.steps import UNREPAIRED_CODE
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
@@ -51,12 +52,22 @@ def _list_weights_to_restore(snapshot: Snapshot) -> Iterator[Candidate]:
 
 
 def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]:
-    """They come after the repairs, because a server that a load balancer lacks may have been removed on purpose."""
+    """They come after the repairs, because a server that a load balancer lacks may have been removed on purpose.
+
+    One that was taken out for its fault may fail again, so only a backend without any server tries it.
+    """
     is_fault_shared = any(len(find_failing_servers(pool)) > 1 for pool in group_by_backend(snapshot).values())
     if is_fault_shared or not _lacks_server(finding, snapshot):
         return []
     names = sorted({f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"})
-    return [Candidate("add-server", name, Need.OPTIONAL) for name in names[:MAX_PLANNED_NODES]]
+    candidates = [Candidate("add-server", name, Need.OPTIONAL) for name in names]
+    if finding.code == "no-serving-server":
+        balancer, backend = finding.subject.split("/", 1)
+        unrepaired = {other.subject for other in snapshot.findings if other.code == UNREPAIRED_CODE}
+        for server, _ in group_by_backend(snapshot).get((balancer, backend), ()):
+            if server.name in unrepaired and server.health is Health.UP:
+                candidates.append(Candidate("ready", server.name, Need.OPTIONAL))
+    return candidates[:MAX_PLANNED_NODES]
 
 
 def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:
