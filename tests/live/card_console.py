@@ -15,6 +15,7 @@ EFFECT_TIME_S = 20.0
 HEALTHY_TIME_S = 5.0
 REPAIR_TIMEOUT_S = 240.0
 OUTDATED_PLAN = "Ctrl+R"
+OUTDATED_AT_START = "the cluster has changed since this plan was made"
 GRADE = r" +\S (SAFE|WARNING|DEGRADED)\b"
 NODE_NAME = r"\b(?:app|db|lb|pw)\d\b"
 
@@ -35,7 +36,7 @@ class Step(NamedTuple):
 
 
 class CardConsole(Console):
-    """A plan that is refused, even for a moment, fails the test."""
+    """A plan that is refused, even for a moment, fails the test. One that becomes outdated is opened again."""
 
     def __init__(self, argv: Sequence[str]) -> None:
         super().__init__(argv, columns=80, rows=24)
@@ -106,7 +107,8 @@ class CardConsole(Console):
         self._press_enter()
         if OUTDATED_PLAN not in self.screen:
             self._start_plan()
-        if self.wait_for(RUN_END, RUN_TIMEOUT_S)[0] == OUTDATED_PLAN:
+        end = self.wait_for(RUN_END, RUN_TIMEOUT_S)[0]
+        if end == OUTDATED_PLAN or not self._stays(lambda: OUTDATED_AT_START not in self.screen, 0.5):
             return False
         self._wait_until_done()
         print(self.screen, flush=True)
