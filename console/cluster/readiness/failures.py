@@ -7,8 +7,8 @@ Invariant: a loss is survived only if requests and writes would succeed again wi
 3. The other members must elect a Primary, and acknowledge writes.
 4. The other servers must reach that Primary (database_takeover.py).
 5. The result is unknown if a tier does not work now, or if it depends on a node that cannot be read.
-6. It is also unknown for a host that has never answered, if another such host may be the same machine, or if other
-   machines have several roles.
+6. It is also unknown for a host that has never answered, if another such host may be the same machine, or if it
+   has one known role while other machines have several.
 
 Example: pw1 has the address and the Primary. keepalived on pw2 reports a fault, so the site would be down by rule 1.
 """
@@ -98,7 +98,7 @@ def _predict(
     takeovers = (*_predict_requests(snapshot, lost), *_predict_writes(snapshot, lost))
     if any(map(_has_never_answered, nodes)) and (others := _find_unreached_nodes(snapshot) - lost):
         takeovers += (Takeover(None, f"{join_names(others)} may be on the same machine", UNKNOWN),)
-    elif all(map(_has_never_answered, nodes)) and list_shared_machines(snapshot.nodes):
+    elif len(nodes) == 1 and _has_never_answered(nodes[0]) and list_shared_machines(snapshot.nodes):
         takeovers += (Takeover(None, "its machine is not identified, and may have further roles", UNKNOWN),)
     return FailurePrediction(name=name, kind=kind, nodes=tuple(node.name for node in nodes), takeovers=takeovers)
 
