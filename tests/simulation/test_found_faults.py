@@ -487,6 +487,17 @@ CASES = {
         [Fault("hang", "app1", 40), Wait(12), Act("maint", "app1"), Wait(30), FollowCard()],
         "done: Make app1 ready",
     ),
+    "a stopped rollback of a runbook is requested again": (
+        Site(),
+        [
+            Interrupt(6),
+            FollowRunbook("decommission", {"server": "app1", "member": "db3"}),
+            Recover(rolls_back=True),
+            Wait(6),
+            Recover(rolls_back=True),
+        ],
+        "the runbook has finished",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

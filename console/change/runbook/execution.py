@@ -124,7 +124,10 @@ class RunbookRun:
         return not self._unpaused.is_set()
 
     def roll_back(self, source: str) -> None:
-        """Stop, and roll back all changes in reverse order, each with its own plan."""
+        """Stop, and roll back all changes in reverse order, each with its own plan. A rollback just continues."""
+        if self.progress.is_rolling_back:
+            self.unpause()
+            return
         self._rollback_by = self._rollback_by or source
         self._interrupt(source)
 

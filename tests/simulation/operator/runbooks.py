@@ -1,6 +1,7 @@
 """Follows a runbook, and does what its prompts say."""
 
 import asyncio
+from collections import Counter
 from pathlib import Path
 
 from console.change.runbook.execution import RunbookRun
@@ -8,11 +9,13 @@ from console.change.runbook.library import adapt_to_machines, load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
 from console.cluster.readiness.failures import list_used_nodes
 from plugins.memory import world as get_memory
+from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.losses import judge_switch_off
 from tests.simulation.operator.desk import PATIENCE_S, Desk
 from tests.simulation.scenario import FollowRunbook
 
 REBOOT_S = 15.0
+MAX_REPETITIONS = 20
 NO_CONFIG = Path("/nonexistent")
 
 
@@ -49,12 +52,17 @@ class RunbookOperator:
         desk = self._desk
         loop = asyncio.get_running_loop()
         desk.stop_runbook = run.stop
+        repetitions: Counter[str] = Counter()
         impatience = loop.call_later(PATIENCE_S, desk.interrupt)
         try:
             async for event in run.execute():
                 if event.kind == "stage":
                     impatience.cancel()
                     impatience = loop.call_later(PATIENCE_S, desk.interrupt)
+                    repetitions[event.task.key] += 1
+                    if repetitions[event.task.key] > MAX_REPETITIONS:
+                        self._timeline.report([Violation("no internal error", "runbook", "a stage repeats for ever")])
+                        run.stop("the judge")
         finally:
             impatience.cancel()
             desk.stop_runbook = None
