@@ -498,6 +498,11 @@ CASES = {
         ],
         "the runbook has finished",
     ),
+    "the rollback of the start of a shared service": (
+        Site(shares_machines=True, shares_service=True),
+        [Act("stop", "app2"), Interrupt(1), Act("start", "app2"), Recover(rolls_back=True)],
+        "rolled back; the service is not stopped again",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -27,10 +27,12 @@ class RollbackReport:
         self.has_attempts = True
         if not result.is_satisfied:
             self._problems.append(f"step {number} could not be rolled back: {result.message}")
-        elif (undo := self._plan.steps[number - 1].undo) and not undo.is_wait:
+            return
+        step = self._plan.steps[number - 1]
+        if step.undo and not step.undo.is_wait:
             self._rolled_back.append(number)
-            if leftover := self._plan.steps[number - 1].undo_leftover:
-                self.leftovers.append(leftover)
+        if step.undo_leftover:
+            self.leftovers.append(step.undo_leftover)
 
     def add_final_step(self, number: int) -> None:
         """Add a step that may be in effect, and has no rollback."""

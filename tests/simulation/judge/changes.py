@@ -8,6 +8,7 @@ from tests.simulation.judge.comparison import Comparison, list_working, settle
 from tests.simulation.judge.exceptions import (
     INCOMPLETE_ROLLBACK_SENTENCE,
     LEFT_OUT_SENTENCE,
+    SHARED_SERVICE_SENTENCE,
     UNPROVED_START_SENTENCE,
     find_allowed_loss_s,
     has_hidden_fault,
@@ -43,6 +44,8 @@ def judge_rollback(
 ) -> Iterator[Violation]:
     """The target has its `former` state again, and the service has not stopped."""
     state = _read_state(change.target, world)
+    if SHARED_SERVICE_SENTENCE in result:
+        del state["the state of its service"]
     is_excused = INCOMPLETE_ROLLBACK_SENTENCE in result or _leaves_out_front(change, world)
     missed = (f"{name} is not restored" for name in former if name in state and state[name] != former[name])
     if problem := _describe_new_outage(change, result, world, comparison) or ("" if is_excused else next(missed, "")):

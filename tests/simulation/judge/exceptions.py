@@ -51,6 +51,8 @@ LEFT_OUT_SENTENCE = "{} is unreachable and will not be changed"
 """Without a virtual address, nothing can prove that this load balancer is off. The operator's typed word counts."""
 INCOMPLETE_ROLLBACK_SENTENCE = "where nothing was changed. Repeat this change"
 """The result of a rollback names the load balancer that it has not reached."""
+SHARED_SERVICE_SENTENCE = "the service is not stopped again, because other nodes share it"
+"""In the result of the rollback of a start."""
 UNKNOWN_STATE_SENTENCE = "The state of {} is unknown"
 """Without a probe, nothing shows whether a silent load balancer serves its clients, so the card offers no action."""
 

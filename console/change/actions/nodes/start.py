@@ -67,7 +67,7 @@ def _keep_service_running(step: Step) -> Step:
     """The start of a shared service is not rolled back, because its other nodes may have clients."""
     if not step.op.started_service:
         return step
-    note = "the service keeps running, because other nodes share it"
+    note = "the service is not stopped again, because other nodes share it"
     return replace(step, undo=Wait(), undo_proof=None, undo_note=note, undo_leftover=note)
 
 
