@@ -44,7 +44,7 @@ async def test_links_and_search_results_open_inside_the_console(monkeypatch: pyt
     async with opened(StillSession(calm())) as pilot:
         monkeypatch.setattr(pilot.app, "open_url", urls.append)
         await pilot.press("f3")
-        await pilot.until(lambda: "glossary" in "".join(pilot.lines))
+        await pilot.until(lambda: "Move the Primary" in "".join(pilot.lines))
         await pilot.app.screen.query("MarkdownParagraph").first().run_action("link('install/update')")
         await pilot.see("Manual: install/update")
         await pilot.press("enter", "enter")

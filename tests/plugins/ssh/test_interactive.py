@@ -63,8 +63,8 @@ async def test_a_name_cannot_be_an_option(network: Network, host: str) -> None:
 
 @contextmanager
 def open_console(network: Network) -> Iterator[Terminal]:
-    """On a cluster in memory, whose hosts are all one SSH server."""
-    with sshd(network, PLAIN_SHELL) as port:
+    """On a cluster in memory, whose hosts are all one SSH server. It must accept all their logins at once."""
+    with sshd(network, PLAIN_SHELL, "MaxStartups 100") as port:
         network.alias("*", port)
         settings = f'config = "{network.folder}/config"\nusername = "{getpass.getuser()}"\ninteractive = true'
         memory = '[shell]\nplugin = "memory"\nworld = "default"'
