@@ -184,9 +184,9 @@ class Monitor:
         """Samples for the charts since the start, oldest first."""
         return self.poller.samples
 
-    def take_sample(self) -> Sample:
-        """The present values, for the time until the first of `samples` is due."""
-        return make_sample(self.snapshot, time.monotonic())
+    def take_sample(self, snapshot: Snapshot | None = None) -> Sample:
+        """The present values, for the time until the first of `samples` is due. Passing a snapshot saves making one."""
+        return make_sample(snapshot or self.snapshot, time.monotonic())
 
     @property
     def sizing(self) -> Sizing | None:

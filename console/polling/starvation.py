@@ -17,6 +17,7 @@ MAX_CPU_WAIT_S = 0.3
 """A process that waits longer than this for a CPU, within CPU_WAIT_SAMPLE_COUNT, misses deadlines."""
 SCHEDSTAT_PATH = Path("/proc/self/schedstat")
 """Linux: nanoseconds on a CPU, nanoseconds spent waiting for one, and a count."""
+SCHEDSTAT_BYTES = 64
 TICK_INTERVAL_S = 1.0
 MIN_SUSPENSION_S = 3.0
 STARVATION_CPU_WAIT_FRACTION = 0.5
@@ -123,6 +124,6 @@ def _read_clocks() -> tuple[float, float, float]:
 
 
 def _read_cpu_wait_s() -> float:
-    with suppress(OSError, ValueError, IndexError):
-        return int(SCHEDSTAT_PATH.read_text("ascii").split()[1]) / 1e9
+    with suppress(OSError, ValueError, IndexError), SCHEDSTAT_PATH.open("rb", buffering=0) as file:
+        return int(file.read(SCHEDSTAT_BYTES).split()[1]) / 1e9
     return 0.0

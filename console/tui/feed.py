@@ -119,7 +119,7 @@ class SnapshotFeed:
             return ()
         recent = self._session.samples
         if not recent and self.snapshot is not None and self.snapshot.has_been_read:
-            recent = (self._session.take_sample(),)
+            recent = (self._session.take_sample(self.newest_snapshot),)
         return self.charts.combine_samples(recent)
 
     async def load_charts(self) -> None:

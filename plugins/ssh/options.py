@@ -2,6 +2,7 @@
 
 import os
 import socket
+from collections.abc import Sequence
 from typing import Any
 
 from .configuration import Configuration
@@ -14,6 +15,8 @@ ALGORITHM_OPTIONS = {
     "encryption_algs": ("ciphers", CIPHERS),
     "mac_algs": ("macs", MAC_ALGORITHMS),
 }
+SLOW_CIPHER = "chacha20-poly1305@openssh.com"
+FAST_CIPHER = "aes256-gcm@openssh.com"
 STRING_VALUED_OPTIONS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
 LIST_VALUED_OPTIONS = {"env": "setenv", "send_env": "sendenv"}
 
@@ -48,6 +51,8 @@ def make_connect_options(
     for option, (keyword, supported) in ALGORITHM_OPTIONS.items():
         if names := config.get_algorithms(keyword, supported):
             options[option] = names
+    if ciphers := options.get("encryption_algs"):
+        options["encryption_algs"] = _prefer_fast_cipher(ciphers)
     if config.is_enabled("compression"):
         options["compression_algs"] = ["zlib@openssh.com", "zlib", "none"]
     if address := config.get("bindaddress"):
@@ -57,6 +62,11 @@ def make_connect_options(
         option: list(texts) for option, keyword in LIST_VALUED_OPTIONS.items() if (texts := config.get_all(keyword))
     }
     return options
+
+
+def _prefer_fast_cipher(allowed: Sequence[str]) -> Sequence[str]:
+    """OpenSSH begins with ChaCha20, for which asyncssh needs several times as much CPU time. No cipher is added."""
+    return sorted(allowed, key=lambda name: name != FAST_CIPHER) if allowed[0] == SLOW_CIPHER else allowed
 
 
 def find_agent_socket(config: Configuration) -> str:

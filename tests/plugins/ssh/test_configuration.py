@@ -12,6 +12,7 @@ import plugins.ssh.openssh
 import plugins.ssh.target
 from console.ports.plugins import Context
 from plugins.ssh import SSH
+from plugins.ssh.options import FAST_CIPHER, SLOW_CIPHER
 from plugins.ssh.target import Target, resolve_target
 from tests.plugins.support.ssh_server import Network, refusal, write_key
 
@@ -157,3 +158,19 @@ async def test_a_command_of_the_configuration_that_hangs_is_ended_and_told(
 async def test_what_openssh_refuses_is_told_in_its_words(found: Found) -> None:
     with pytest.raises(ValueError, match=r"^line 2: Bad port 'many'"):
         await found("Host app1\n Port many\n")
+
+
+@needs_client
+@pytest.mark.parametrize(
+    ("allowed", "offered"),
+    [
+        ([SLOW_CIPHER, "aes128-ctr", FAST_CIPHER], [FAST_CIPHER, SLOW_CIPHER, "aes128-ctr"]),
+        ([SLOW_CIPHER, "aes128-ctr"], [SLOW_CIPHER, "aes128-ctr"]),
+        (["aes256-ctr", FAST_CIPHER], ["aes256-ctr", FAST_CIPHER]),
+    ],
+)
+async def test_a_faster_cipher_is_preferred_only_if_allowed(
+    found: Found, allowed: list[str], offered: list[str]
+) -> None:
+    target = await found(f"{HOST}Ciphers {','.join(allowed)}\n")
+    assert list(target.options["encryption_algs"]) == offered
