@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.cluster.snapshot import Finding, ProbeFailure, Severity, Snapshot
 from console.cluster.snapshot.repair import Repair
 
-RETURNING_ACTIONS = ("start", "ready", "restart")
+RETURNING_ACTIONS = ("start", "ready", "restart", "release-backup-lock")
 
 
 def add_repairs(snapshot: Snapshot, repairs: tuple[Repair, ...]) -> Snapshot:

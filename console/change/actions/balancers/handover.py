@@ -42,6 +42,7 @@ from console.cluster.snapshot import Health, ServiceState, Snapshot, SuccessStat
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import inflect, join_names
 
+MISSING_SERVERS_NOTE = "A server that was configured elsewhere while {} was down is not added to it."
 IDLE_WAIT_TIMEOUT_S = 5.0
 RESTORE_TIMEOUT_S = 60.0
 VRRP_ELECTION_INTERVAL_COUNT = 5
@@ -238,7 +239,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
             f"No peer of {name} answers, so it may get the clients. A fault that its test misses reaches them at once."
         )
     if not service_runs and len(snapshot.balancers) > 1:
-        notes.append(f"A server that was configured elsewhere while {name} was down is not added to it.")
+        notes.append(MISSING_SERVERS_NOTE.format(name))
     if _may_unread_peer_serve(snapshot, name):
         risk = f"{name} may take the clients of a load balancer that cannot be read"
         plan = replace(plan, impact=plan.impact.degrade(risk))

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.handover import add_steps_around_start
+from console.change.actions.balancers.handover import MISSING_SERVERS_NOTE, add_steps_around_start
 from console.change.actions.balancers.proofs import BalancerUp
 from console.change.actions.members.elections import announce_takeover
 from console.change.actions.nodes.checks import check_service
@@ -187,8 +187,11 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
         yield from reload.list_admin_state_reset_notes(snapshot, roles.server_to_enable, Admin.READY, {})
     if roles.member:
         yield from announce_takeover(snapshot, roles.member, "the start")
-    drained = [s.name for s in snapshot.app_servers if s.admin_states - {Admin.READY}] if roles.balancer else []
-    if drained and not find_failover_status(snapshot, name):
+    if not roles.balancer or find_failover_status(snapshot, name):
+        return
+    if not roles.is_running and len(snapshot.balancers) > 1:
+        yield MISSING_SERVERS_NOTE.format(name)
+    if drained := [server.name for server in snapshot.app_servers if server.admin_states - {Admin.READY}]:
         names = join_names(drained)
         yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
 

@@ -35,12 +35,14 @@ class NodeToStart(Immutable, kw_only=True):
 
     @property
     def connection_failure(self) -> ReasonCode | None:
-        """Set if nothing is left to start, but nobody gets an answer. The program hangs, or is still starting."""
+        """Set if nothing is left to start, but it does not answer. The program hangs, or is still starting.
+
+        The peers of a member do not count, because they notice a hang only after many seconds.
+        """
         part = self.member or self.balancer or self.app_server
         if part is None or not self.is_running or self.has_planned_stop or self.server_to_enable:
             return None
         opinions = [part.health]
-        opinions += [view.health for _, view in self.member.seen_by] if self.member else []
         opinions += [entry.check for entry in self.app_server.known_pool_entries] if self.app_server else []
         code = classify(part.reason).code
         return code if Health.UP not in opinions and code in CONNECTION_FAILURES else None
