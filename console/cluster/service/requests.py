@@ -7,6 +7,7 @@ Invariant: yes needs observed successes, and no success cancels a failure in oth
 2. A fault counts only if it reaches clients. It does not if another server answers the retry, or if only this console
    cannot reach the address of a probe.
 3. The worst failure is the answer: no before partly. It is called waiting only if every failure is a wait.
+   It stays partly while waiting clients still get their answers, however late.
 4. Without a failure, a doubt gives "not measured": for example, failures have just ended, or only backups answer.
 5. Without a doubt, the answer is yes if the counters or a probe show successes, and otherwise "not measured".
 
@@ -84,9 +85,17 @@ def assess_requests(snapshot: Snapshot) -> Availability:
     if failures:
         answer = max(failures, key=lambda failure: (failure.result is SuccessState.NO, not failure.is_waiting))
         answer = replace(answer, is_waiting=all(failure.is_waiting for failure in failures))
+        if _are_waiting_clients_served(traffic, snapshot):
+            answer = replace(answer, result=SuccessState.PARTLY)
     else:
         answer = next(_find_doubts(snapshot, faulty, traffic), None) or _find_success(snapshot)
     return replace(answer, traffic=_subtract_probes(traffic, snapshot), needs_more_readings=_is_pending(snapshot))
+
+
+def _are_waiting_clients_served(traffic: Traffic, snapshot: Snapshot) -> bool:
+    """Overloaded servers fail their checks and the probes, while they still work through their queues."""
+    has_late_successes = min(traffic.delayed, _subtract_probes(traffic, snapshot).served) >= MIN_SUCCESS_COUNT
+    return traffic.waiting > 0 and (has_late_successes or _count_served_per_s(traffic, snapshot) > 0)
 
 
 def affects_clients(part: PoolMember | Route, snapshot: Snapshot) -> bool:

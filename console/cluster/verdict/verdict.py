@@ -21,7 +21,6 @@ from enum import StrEnum
 
 from console.cluster.fault_tolerance.elections import describe_switch, is_switching_primary
 from console.cluster.findings.finding import DIAGNOSIS_FAILED_CODE, affects_verdict
-from console.cluster.findings.shared_faults import SHARED_FAULT_CODE
 from console.cluster.service.meter import RATE_WINDOW_S
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
@@ -126,15 +125,9 @@ def _find_outage(snapshot: Snapshot) -> Condition | None:
         return Condition.NO_PRIMARY
     if any((f.code, f.severity) == ("quorum-lost", Severity.CRITICAL) for f in snapshot.findings):
         return Condition.NO_MAJORITY
-    if snapshot.availability.requests.result is SuccessState.NO and not _do_servers_answer_in_turns(snapshot):
+    if snapshot.availability.requests.result is SuccessState.NO:
         return Condition.NOT_SERVING
     return Condition.CRITICAL if snapshot.availability.is_failing else None
-
-
-def _do_servers_answer_in_turns(snapshot: Snapshot) -> bool:
-    """Overloaded servers fail all checks and probes from time to time, while they still answer waiting clients."""
-    is_shared = any(finding.code == SHARED_FAULT_CODE and finding.nodes for finding in snapshot.findings)
-    return is_shared and snapshot.availability.requests.traffic.served > 0
 
 
 def _find_unread_tier(snapshot: Snapshot) -> str:

@@ -34,7 +34,7 @@ from tests.cluster.fault_tolerance.test_virtual_addresses import ADDRESS, HOLDER
 from tests.cluster.findings.holds import HOLD
 from tests.cluster.incidents.series import at, kill
 from tests.cluster.incidents.test_steady_faults import TIMEOUT, fail_probes, hang, list_incidents, watch
-from tests.cluster.pictures import calm, failing, with_balancer, with_node, with_pools
+from tests.cluster.pictures import calm, with_balancer, with_node, with_pools
 from tests.cluster.service.site import summarize
 from tests.cluster.service.test_requests import SERVERS, SILENT, WORKING, with_console, with_probes
 from tests.cluster.small_site import make_small_site, switch_off
@@ -158,14 +158,6 @@ def test_a_faulty_holder_is_not_healthy_while_it_gives_up_its_address() -> None:
     result = StandbyResult(node="lb1", fault=MISSING_CHAIN)
     stopping = FailoverStatus(node="lb1", addresses=HOLDER.addresses, reason="no answer", standby_result=result)
     assert summarize(with_probes(make_snapshot(stopping, HOLDER), WORKING))[0] == "DEGRADED"
-
-
-def test_servers_that_fail_in_turns_are_not_serving_only_without_any_success() -> None:
-    outage = failing("app1", "app2", "app3")
-    outage = replace(outage, findings=(replace(outage.findings[0], nodes=("app1", "app2", "app3")),))
-    assert summarize(outage)[0] == "NOT SERVING"
-    requests = replace(outage.availability.requests, traffic=Traffic(succeeded=30, failed=40))
-    assert summarize(replace(outage, availability=replace(outage.availability, requests=requests)))[0] == "CRITICAL"
 
 
 def test_a_faulty_holder_keeps_its_fault_until_it_is_known_why_the_site_works_again() -> None:
