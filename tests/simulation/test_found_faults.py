@@ -5,6 +5,7 @@ import pytest
 from tests.simulation.play import play
 from tests.simulation.scenario import (
     Act,
+    ActCarelessly,
     Event,
     FollowCard,
     FollowRunbook,
@@ -503,20 +504,42 @@ CASES = {
         [Act("stop", "app2"), Interrupt(1), Act("start", "app2"), Recover(rolls_back=True)],
         "rolled back; the service is not stopped again",
     ),
-    "a backup lock beside a dead machine": (
-        Site(shares_machines=True),
-        [Fault("backup lock", "db3"), Wait(6), Fault("power cut", "app2"), Wait(6), FollowCard()],
-        "run release-backup-lock db3",
-    ),
     "the start of a member whose peers have not noticed its hang": (
         Site(),
         [Fault("hang", "db1"), Wait(1), Act("start", "db1")],
         "start db1 is refused",
     ),
+    "two roles on a host that has never answered": (
+        Site(
+            server_count=2,
+            balancer_count=1,
+            shares_machines=True,
+            shares_service=True,
+            names_members=True,
+            has_probe=False,
+        ),
+        [Fault("power cut", "db1"), Wait(12), Reopen(), FollowCard(2)],
+        "can lose 0 application servers, 1 member",
+    ),
     "the start of a replaced load balancer without a virtual address": (
         Site(server_count=2, balancer_count=1, shares_machines=True, shares_service=True, admin_servers=("app1",)),
-        [Fault("crash", "lb1"), Wait(12), Interrupt(11), Replace("db1"), Act("start", "lb1")],
-        "run start lb1",
+        [Fault("crash", "lb1"), Wait(12), Interrupt(9), Replace("db1"), Act("start", "lb1")],
+        "lacks app9",
+    ),
+    "a backup lock beside a dead machine": (
+        Site(shares_machines=True, has_probe=False),
+        [
+            Fault("backup lock", "db3"),
+            Wait(6),
+            Fault("power cut", "lb1", duration_s=40),
+            Wait(1),
+            Reopen(),
+            ActCarelessly(),
+            Replace("app2"),
+            Fault("power cut", "app2"),
+            FollowCard(),
+        ],
+        "run release-backup-lock db3",
     ),
     "a reload without a standby": (
         Site(balancer_count=1),

@@ -1,7 +1,7 @@
 """What is left when whole machines or services are lost, where these have several roles."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Set
+from collections.abc import Iterator, Mapping, Set
 from itertools import product
 
 from console.cluster.fault_tolerance.serving import (
@@ -13,7 +13,8 @@ from console.cluster.fault_tolerance.serving import (
 )
 from console.cluster.snapshot import Fault, Health, Node, Snapshot
 from console.cluster.snapshot.machines import get_machine_name, list_shared_machines
-from console.cluster.snapshot.services import list_service_peers
+from console.cluster.snapshot.services import is_stopped_with, list_service_peers
+from console.values.reason import CONNECTION_FAILURES, classify
 
 
 def count_spare_machines_for_service(snapshot: Snapshot) -> int:
@@ -30,15 +31,25 @@ def limit_by_shared_services(nodes: tuple[Node, ...], spare_count_by_role: Mappi
     Example: app1 and app2 share their nginx with the two load balancers, so only one of three servers can be lost.
     """
     peers_by_roles: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
-    for node in (node for machine in list_shared_machines(nodes) for node in machine.nodes):
-        for peer in list_service_peers(nodes, node.name):
-            for roles in product(node.roles, peer.roles):
-                peers_by_roles[roles].add(peer.name)
+    for node, peer in _list_possible_peers(nodes):
+        for roles in product(node.roles, peer.roles):
+            peers_by_roles[roles].add(peer.name)
     counts = dict(spare_count_by_role)
     for (role, other_role), peers in peers_by_roles.items():
         if len(peers) > spare_count_by_role[other_role]:
             counts[role] = min(counts[role], spare_count_by_role[other_role])
     return counts
+
+
+def _list_possible_peers(nodes: tuple[Node, ...]) -> Iterator[tuple[Node, Node]]:
+    """Each node with those that stop with it. Two hosts that have never answered may be one machine."""
+    for node in (node for machine in list_shared_machines(nodes) for node in machine.nodes):
+        yield from ((node, peer) for peer in list_service_peers(nodes, node.name))
+    silent = [node for node in nodes if not node.system_id and classify(node.reason).code in CONNECTION_FAILURES]
+    for balancer in (node for node in silent if "balancer" in node.roles and not node.is_spare):
+        for server in (node for node in silent if "app" in node.roles and not node.is_spare):
+            if is_stopped_with(server, balancer) is None:
+                yield from ((server, balancer), (balancer, server))
 
 
 def group_running_members(snapshot: Snapshot) -> list[set[str]]:

@@ -173,9 +173,19 @@ def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
         summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
         summary = f"{redundancy.servers_up} of {redundancy.non_backup_server_count} application servers will serve"
-    return replace(
+    result = replace(
         result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}", is_harmless=True
     )
+    if missing := join_names(_list_missing_servers(snapshot, roles)):
+        return result.degrade(f"{roles.node.name} may get clients at once, and lacks {missing} until `add-server`")
+    return result
+
+
+def _list_missing_servers(snapshot: Snapshot, roles: NodeToStart) -> list[str]:
+    """Without a virtual address, a load balancer does not get the servers that its peers have only at run time."""
+    if not roles.balancer or roles.is_running or find_failover_status(snapshot, roles.node.name):
+        return []
+    return [server.name for server in snapshot.app_servers if any(e.dynamic for e in server.known_pool_entries)]
 
 
 def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
