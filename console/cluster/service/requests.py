@@ -94,8 +94,8 @@ def assess_requests(snapshot: Snapshot) -> Availability:
 
 def _are_waiting_clients_served(traffic: Traffic, snapshot: Snapshot) -> bool:
     """Overloaded servers fail their checks and the probes, while they still work through their queues."""
-    has_late_successes = min(traffic.delayed, _subtract_probes(traffic, snapshot).served) >= MIN_SUCCESS_COUNT
-    return traffic.waiting > 0 and (has_late_successes or _count_served_per_s(traffic, snapshot) > 0)
+    is_queue_moving = traffic.waiting > 0 and (traffic.delayed > 0 or traffic.succeeded_per_s > 0)
+    return is_queue_moving and _subtract_probes(traffic, snapshot).served >= MIN_SUCCESS_COUNT
 
 
 def affects_clients(part: PoolMember | Route, snapshot: Snapshot) -> bool:
