@@ -541,6 +541,11 @@ CASES = {
         ],
         "run release-backup-lock db3",
     ),
+    "a stopped member whose host falls silent": (
+        Site(),
+        [Fault("crash", "db3"), Wait(6), Fault("console link", "db3"), FollowCard()],
+        "ends: only the console",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

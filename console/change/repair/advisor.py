@@ -23,7 +23,7 @@ from console.cluster.findings.app import has_exited
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts
 from console.cluster.repair.order import add_repairs
-from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot import Balancer, Health, Member, Snapshot
 from console.cluster.snapshot.activity import Activity
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.snapshot.repair import Repair
@@ -35,6 +35,7 @@ from console.polling.polling import Poller
 from console.system.tasks import TaskOwner, report_failure, run_together
 from console.team.board import TeamBoard
 from console.values.outcome import Outcome
+from console.values.reason import ReasonCode, classify
 
 MAX_FAULTS = 5
 SEARCH_INTERVAL = timedelta(seconds=2)
@@ -86,7 +87,7 @@ class RepairAdvisor:
         self._noticed_at: dict[str, datetime] = {}
         """By subject, since the cluster was last healthy: a finding that comes and goes is new only once."""
         self._read_nodes: set[str] = set()
-        self._exited_servers: set[str] = set()
+        self._exited_nodes: set[str] = set()
         self._unhealthy_at: dict[str, datetime] = {}
         """By server or member."""
         self._hung_servers: set[str] = set()
@@ -185,11 +186,14 @@ class RepairAdvisor:
         self._noticed_at = {subject: now for _, subject in keys} | self._noticed_at
 
     def _request_reads(self, searches: list[RepairSearch], snapshot: Snapshot, age_s: float) -> None:
-        """Services are read rarely, so that of each target is read once for these faults, and again after its exit."""
+        """Services are read rarely, so that of each target is read once for these faults.
+
+        It is read again when its port begins or ceases to refuse connections: its program or its host has changed.
+        """
         poller = self._monitor.poller
-        exited = {server.name for server in snapshot.app_servers if has_exited(server)}
-        self._read_nodes -= exited - self._exited_servers
-        self._exited_servers = exited
+        exited = _list_exited_nodes(snapshot)
+        self._read_nodes -= exited ^ self._exited_nodes
+        self._exited_nodes = exited
         interval_s = min(MAX_INSPECTION_INTERVAL_S, max(MIN_INSPECTION_INTERVAL_S, age_s / INSPECTIONS_PER_AGE))
         for question in _collect_questions(searches):
             is_answered = snapshot.get_inspection(question).age_s is not None
@@ -264,6 +268,12 @@ class RepairAdvisor:
 def _list_unhealthy_nodes(snapshot: Snapshot) -> set[str]:
     servers = {server.name for server in snapshot.app_servers if server.health is not Health.UP}
     return servers | {member.name for member in snapshot.replica_set.members if not member.up}
+
+
+def _list_exited_nodes(snapshot: Snapshot) -> set[str]:
+    others: tuple[Balancer | Member, ...] = (*snapshot.balancers, *snapshot.replica_set.members)
+    refusing = {node.name for node in others if classify(node.reason).code is ReasonCode.CONNECTION_REFUSED}
+    return refusing | {server.name for server in snapshot.app_servers if has_exited(server)}
 
 
 def _collect_questions(searches: list[RepairSearch]) -> set[Question]:
