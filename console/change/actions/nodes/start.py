@@ -176,8 +176,9 @@ def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
     result = replace(
         result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}", is_harmless=True
     )
-    if missing := join_names(_list_missing_servers(snapshot, roles)):
-        return result.degrade(f"{roles.node.name} may get clients at once, and lacks {missing} until `add-server`")
+    if missing := _list_missing_servers(snapshot, roles):
+        names = join_names(missing)
+        return result.degrade(f"{roles.node.name} may get clients at once, and lacks {names} until `add-server`")
     return result
 
 
