@@ -52,11 +52,6 @@ esac
 """
 
 
-def find_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
-
-
 async def wait_until(condition: Callable[[], object]) -> None:
     async with asyncio.timeout(60):
         while not condition():  # noqa: ASYNC110 - other processes send no events
@@ -74,10 +69,17 @@ class WebTier:
 
     def __init__(self, folder: Path, network: Network, stack: ExitStack) -> None:
         self.folder, self.network, self._stack = folder, network, stack
-        self.ports = {f"app{number}": find_port() for number in (1, 2, 3)}
-        self.frontend = find_port()
+        self.ports = {f"app{number}": self._reserve_port() for number in (1, 2, 3)}
+        self.frontend = self._reserve_port()
         self.socket, self.config = folder / "admin.sock", folder / "haproxy.cfg"
         self._balancer: dict[str, object] = {}
+
+    def _reserve_port(self) -> int:
+        """The kernel gives it to no other test, but a server with SO_REUSEADDR can listen on it."""
+        holder = self._stack.enter_context(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        return int(holder.getsockname()[1])
 
     def start_sshd(self, *lines: str) -> None:
         self.network.alias("host", self._stack.enter_context(sshd(self.network, *lines)))
@@ -99,7 +101,7 @@ class WebTier:
         )
         before = self.read_worker()
         command = [programs.find_haproxy(), "-db", "-f", str(self.config), *options]
-        process = subprocess.Popen(command, stderr=subprocess.DEVNULL, start_new_session=True)  # noqa: ASYNC220
+        process = subprocess.Popen(command, start_new_session=True)  # noqa: ASYNC220
         self._stack.callback(kill_group, process)
         await wait_until(lambda: self.read_worker() not in (0, before))
         self._balancer = {"plugin": "haproxy", "socket": f"{scheme}{self.socket}", "deadline_s": 10}
