@@ -546,6 +546,19 @@ CASES = {
         [Fault("crash", "db3"), Wait(6), Fault("console link", "db3"), FollowCard()],
         "ends: only the console",
     ),
+    "failing servers beside a stopped member and two silent ones": (
+        Site(shares_machines=True, names_members=True, has_probe=False),
+        [
+            Act("stop", "db1"),
+            Fault("console link", "db2"),
+            Wait(12),
+            Fault("power cut", "db3"),
+            Wait(40),
+            Act("stop", "app1"),
+            FollowCard(),
+        ],
+        "run start db1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

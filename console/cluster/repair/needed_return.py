@@ -32,6 +32,8 @@ def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | No
     down = [member.name for member in snapshot.replica_set.members if not member.up]
     if step.target in down:
         subjects += down
+        if not snapshot.replica_set.primary and finding.code in ("server-failing", "requests-failing"):
+            return step  # no server can work without the database
     elif any(may_be_recovering(name, snapshot) for name in down) and all(_is_lost(snapshot, name) for name in down):
         subjects.append(snapshot.replica_set.title)  # it can only be waited for
     return step if finding.subject in subjects or _is_lost(snapshot, finding.subject) else None
