@@ -559,6 +559,11 @@ CASES = {
         ],
         "run start db1",
     ),
+    "the interrupted restart of a hung server": (
+        Site(admin_servers=("app1",)),
+        [Fault("hang", "app1"), Wait(12), Interrupt(3), Act("restart", "app1")],
+        "Still in effect: step 1 (drain app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -7,6 +7,7 @@ from tests.simulation.judge.claims import Change, Promise, Violation
 from tests.simulation.judge.comparison import Comparison, list_working, settle
 from tests.simulation.judge.exceptions import (
     INCOMPLETE_ROLLBACK_SENTENCE,
+    INTERRUPTION_SENTENCE,
     LEFT_OUT_SENTENCE,
     SHARED_SERVICE_SENTENCE,
     UNPROVED_START_SENTENCE,
@@ -20,14 +21,14 @@ NodeState = dict[str, object]
 """What decides whether a node serves clients, by its description."""
 
 
-def judge_safe(change: Change, comparison: Comparison) -> Iterator[Violation]:
+def judge_safe(change: Change, comparison: Comparison, result: str = "") -> Iterator[Violation]:
     """The next step must harm nothing either, whatever its grade."""
     allowed_loss_s = find_allowed_loss_s("SAFE", change.text, comparison)
     if not (change.is_safe or change.is_next_step) or allowed_loss_s == inf or has_hidden_fault(comparison.before):
         return
     if restarts_recovered_server(change, comparison.before):
         return
-    if harm := comparison.describe_harm(allowed_loss_s):
+    if harm := comparison.describe_harm(allowed_loss_s, is_interrupted=INTERRUPTION_SENTENCE in result):
         promise: Promise = "SAFE" if change.is_safe else "the next step"
         yield Violation(promise, change.action, f"{change.action} {change.target} was {promise}, but {harm}")
 

@@ -96,7 +96,7 @@ class Desk:
             timeline.report([Violation("no internal error", plan.action, result)])
         if run.step:
             timeline.counts.update([f"action {plan.action}", way, *["judged SAFE"] * change.is_safe])
-            timeline.report(judge_safe(change, comparison))
+            timeline.report(judge_safe(change, comparison, result))
         if mode is RunMode.START:
             timeline.former_state_by_run[run.id] = find_former_state(plan.target, timeline.world, comparison)
         if run.outcome is not Outcome.DONE or comparison.is_disturbed:
