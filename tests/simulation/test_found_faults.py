@@ -564,6 +564,16 @@ CASES = {
         [Fault("hang", "app1"), Wait(12), Interrupt(3), Act("restart", "app1")],
         "Still in effect: step 1 (drain app1",
     ),
+    "a drain while a removed load balancer has the address": (
+        Site(shares_machines=True),
+        [Fault("power cut", "lb1"), Wait(6), ActCarelessly(), FollowCard(), Wait(20), Act("drain", "app2")],
+        "Repeat this change after",
+    ),
+    "a stop while a removed load balancer has the address": (
+        Site(shares_machines=True),
+        [Fault("power cut", "lb1"), Wait(6), ActCarelessly(), FollowCard(), Wait(20), Act("stop", "app2")],
+        "DEGRADED, clients use a load balancer outside",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -1,8 +1,9 @@
 """The clients that the change of a server has not reached; the result names them, because "done" suggests none."""
 
-from console.change.actions.pools.down_balancers import is_left_out_unread
+from console.change.actions.pools.down_balancers import is_left_out_unread, list_backend_servers
 from console.change.model.plan import Plan
 from console.cluster.fault_tolerance.balancer_clients import has_clients
+from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import list_service_nodes
@@ -27,6 +28,11 @@ def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
     name = plan.target
     if plan.effect.stops_service or snapshot.find_balancer(name):
         return ""
+    if is_served_elsewhere(snapshot) and _is_change_of_pools(plan, snapshot):
+        return (
+            "clients use a load balancer outside the cluster file, where nothing was changed. "
+            "Repeat this change after `watchkeeper config add-balancer HOST`"
+        )
     started = list_service_nodes(snapshot.nodes, name) if plan.effect is Effect.START else []
     others = (balancer for balancer in snapshot.balancers if balancer.name not in started)  # a start restores its pools
     missed = []
@@ -41,3 +47,9 @@ def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
     if plan.effect.takes_out_of_service:
         problem = f"{name} may still get clients through {balancers}"
     return f"{problem}, where nothing was changed. Repeat this change when the console can reach {balancers}"
+
+
+def _is_change_of_pools(plan: Plan, snapshot: Snapshot) -> bool:
+    """A repeated drain has no steps, but the same purpose."""
+    is_withdrawal = plan.effect.takes_out_of_service and snapshot.find_app_server(plan.target) is not None
+    return is_withdrawal or any(server for step in plan.steps for server in list_backend_servers(step.op))

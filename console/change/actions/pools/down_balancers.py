@@ -20,6 +20,7 @@ from console.change.actions.pools.unreachable_balancers import (
 from console.change.model.action import ParameterValue
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, Step, merge_checks
+from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes, list_service_peers
 from console.cluster.text import inflect, join_names
@@ -58,6 +59,7 @@ def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
     def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
         plan = planner(drop_pools_of_skipped_balancers(snapshot), target, parameters)
         plan = _add_stop_checks(replace(plan, target=target), snapshot)
+        plan = _warn_of_unlisted_holder(plan, snapshot)
         down = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer and plan.steps)
         return _mark_skipped(plan, down, plan.unreachable_balancers)
 
@@ -99,6 +101,14 @@ def _add_stop_checks(plan: Plan, snapshot: Snapshot) -> Plan:
         for check in (warn_of_unreachable_balancer(balancer), check_no_clients_are_lost(snapshot, balancer, server))
     ]
     return replace(plan, checks=tuple(merge_checks(plan.checks, checks)))
+
+
+def _warn_of_unlisted_holder(plan: Plan, snapshot: Snapshot) -> Plan:
+    """No step reaches the load balancer that has the clients, so a stop cannot drain its server first."""
+    if not is_served_elsewhere(snapshot) or not any(any(_list_balancers(step.op)) for step in plan.steps):
+        return plan
+    risk = "clients use a load balancer outside the cluster file, which will not be changed"
+    return replace(plan, impact=plan.impact.degrade(risk))
 
 
 def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...]) -> Plan:
