@@ -6,6 +6,7 @@ Invariant: a plan is not safe if service could return by itself without it, but 
 2. The replica set must keep a majority of members that are not stopped. While writes fail, it needs them all.
 3. A member that writes need may be recovering behind its closed port. Its restart would begin that again.
 4. A server that runs leaves its share of the requests to its peers, so none of them may be failing its requests.
+   While writes are stopped, this also holds for a server that fails: it may be the only one without a fault of its own.
 
 Example: app1 and app3 are dead, and app2 fails every request because its cache is down. `restart app2` is safe, but
 `stop app2` is degraded by rule 1.
@@ -83,6 +84,8 @@ def _describe_failing_peers(snapshot: Snapshot, names: set[str]) -> str:
     for pool in group_by_backend(snapshot).values():
         failing = find_failing_servers(pool)
         faulty = {server.name for server, entry in pool if entry.serving and find_fault(server, entry)}
+        if snapshot.replica_set.members and _are_writes_stopped(snapshot):
+            faulty = set()
         leaving = {server.name for server, entry in pool if entry.admin is Admin.READY} & (names - faulty)
         if failing - names and any(not _is_stopped(snapshot, name) for name in leaving):
             return f"more requests go to {join_names(failing - names)}, where they fail"

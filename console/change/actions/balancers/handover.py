@@ -243,6 +243,9 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     if _may_unread_peer_serve(snapshot, name):
         risk = f"{name} may take the clients of a load balancer that cannot be read"
         plan = replace(plan, impact=plan.impact.degrade(risk))
+    elif used := _find_held_server_in_use(snapshot, name):
+        risk = f"{name} may take the clients, and will not use {used}, which now serves them despite its hold"
+        plan = replace(plan, impact=plan.impact.degrade(risk))
     return replace(
         plan,
         checks=(*plan.checks, *checks, *check_balancer_writable(snapshot, name)),
@@ -250,6 +253,13 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         state_fingerprint=(*plan.state_fingerprint, *make_state_fingerprint(snapshot, name)),
         notes=(*plan.notes, *notes),
     )
+
+
+def _find_held_server_in_use(snapshot: Snapshot, name: str) -> str:
+    """On the load balancers that have its clients; empty if there is none."""
+    peers = list_successor_balancers(snapshot, name)
+    held = filter(None, (snapshot.find_app_server(hold.target) for hold in snapshot.holds if not hold.stopped))
+    return next((server.name for server in held if any(e.serving and e.balancer in peers for e in server.entries)), "")
 
 
 def _describe_move(snapshot: Snapshot, own: FailoverStatus, verb: str = "to") -> str:
