@@ -14,7 +14,6 @@ from console.cluster.fault_tolerance.serving import (
 from console.cluster.snapshot import Fault, Health, Node, Snapshot
 from console.cluster.snapshot.machines import get_machine_name, list_shared_machines
 from console.cluster.snapshot.services import is_stopped_with, list_service_peers
-from console.values.reason import CONNECTION_FAILURES, classify
 
 
 def count_spare_machines_for_service(snapshot: Snapshot) -> int:
@@ -42,13 +41,19 @@ def limit_by_shared_services(nodes: tuple[Node, ...], spare_count_by_role: Mappi
 
 
 def _list_possible_peers(nodes: tuple[Node, ...]) -> Iterator[tuple[Node, Node]]:
-    """Each node with those that stop with it. Two hosts that have never answered may be one machine."""
+    """Each node with those that stop with it.
+
+    Two hosts that have never answered may be one machine. Where machines are shared, one such host may be any of them.
+    """
     for node in (node for machine in list_shared_machines(nodes) for node in machine.nodes):
         yield from ((node, peer) for peer in list_service_peers(nodes, node.name))
-    silent = [node for node in nodes if not node.system_id and classify(node.reason).code in CONNECTION_FAILURES]
-    for balancer in (node for node in silent if "balancer" in node.roles and not node.is_spare):
-        for server in (node for node in silent if "app" in node.roles and not node.is_spare):
-            if is_stopped_with(server, balancer) is None:
+    silent = {node.name for node in nodes if node.has_never_answered}
+    is_sharing_usual = bool(silent and list_shared_machines(nodes))
+    candidates = [node for node in nodes if not node.is_spare and (is_sharing_usual or node.name in silent)]
+    for balancer in (node for node in candidates if "balancer" in node.roles):
+        for server in (node for node in candidates if "app" in node.roles):
+            is_unplaced = any(node.name in silent and not node.machine for node in (server, balancer))
+            if is_unplaced and is_stopped_with(server, balancer) is None:
                 yield from ((server, balancer), (balancer, server))
 
 

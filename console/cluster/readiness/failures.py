@@ -8,7 +8,7 @@ Invariant: a loss is survived only if requests and writes would succeed again wi
 4. The other servers must reach that Primary (database_takeover.py).
 5. The result is unknown if a tier does not work now, or if it depends on a node that cannot be read.
 6. It is also unknown for a host that has never answered, if another such host may be the same machine, or if it
-   has one known role while other machines have several.
+   has one known role while other machines have several. In the latter case, a role that works may be on any machine.
 
 Example: pw1 has the address and the Primary. keepalived on pw2 reports a fault, so the site would be down by rule 1.
 """
@@ -26,10 +26,9 @@ from console.cluster.fault_tolerance.serving import BackendKey, group_by_backend
 from console.cluster.fault_tolerance.simulation import simulate_member_absence
 from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
 from console.cluster.snapshot import Health, Node, Snapshot, SuccessState
-from console.cluster.snapshot.machines import list_machines, list_shared_machines
+from console.cluster.snapshot.machines import find_shared_machine, list_machines, list_shared_machines
 from console.cluster.text import inflect, join_names, pluralize
 from console.values.immutable import Immutable
-from console.values.reason import CONNECTION_FAILURES, classify
 
 MISSED_ANNOUNCEMENTS = 4
 """A standby waits for three announcements of the holder, and for up to one more if its priority is low (RFC 5798)."""
@@ -96,19 +95,24 @@ def _predict(
 ) -> FailurePrediction:
     lost = {node.name for node in nodes}
     takeovers = (*_predict_requests(snapshot, lost), *_predict_writes(snapshot, lost))
-    if any(map(_has_never_answered, nodes)) and (others := _find_unreached_nodes(snapshot) - lost):
+    if any(node.has_never_answered for node in nodes) and (others := _find_unreached_nodes(snapshot) - lost):
         takeovers += (Takeover(None, f"{join_names(others)} may be on the same machine", UNKNOWN),)
-    elif len(nodes) == 1 and _has_never_answered(nodes[0]) and list_shared_machines(snapshot.nodes):
+    elif len(nodes) == 1 and nodes[0].has_never_answered and list_shared_machines(snapshot.nodes):
         takeovers += (Takeover(None, "its machine is not identified, and may have further roles", UNKNOWN),)
+    elif list_shared_machines(snapshot.nodes) and (others := _find_unreached_working_nodes(snapshot) - lost):
+        takeovers += (Takeover(None, f"{join_names(others)} may be on the same machine", UNKNOWN),)
     return FailurePrediction(name=name, kind=kind, nodes=tuple(node.name for node in nodes), takeovers=takeovers)
 
 
 def _find_unreached_nodes(snapshot: Snapshot) -> set[str]:
-    return {node.name for node in list_used_nodes(snapshot) if _has_never_answered(node)}
+    return {node.name for node in list_used_nodes(snapshot) if node.has_never_answered}
 
 
-def _has_never_answered(node: Node) -> bool:
-    return not node.system_id and classify(node.reason).code in CONNECTION_FAILURES
+def _find_unreached_working_nodes(snapshot: Snapshot) -> set[str]:
+    """Without those that the cluster file places on a shared machine."""
+    names = {name for name in _find_unreached_nodes(snapshot) if not find_shared_machine(snapshot.nodes, name)}
+    parts = (snapshot.find_balancer(n) or snapshot.find_app_server(n) or snapshot.find_member(n) for n in names)
+    return {part.name for part in parts if part and part.health is Health.UP}
 
 
 def _predict_requests(snapshot: Snapshot, lost: Set[str]) -> Iterator[Takeover]:

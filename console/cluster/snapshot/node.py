@@ -9,6 +9,7 @@ from console.cluster.snapshot.disk import DataDiskUsage
 from console.cluster.snapshot.past import AutomaticRestart
 from console.cluster.snapshot.states import Health, ServiceState
 from console.values.immutable import Immutable, Uncompared
+from console.values.reason import CONNECTION_FAILURES, classify
 
 
 class Size(Immutable, kw_only=True):
@@ -102,6 +103,11 @@ class Node(Immutable, kw_only=True):
     system_id: str = ""
     """As in `NodeLine`."""
     service_identity: ServiceIdentity = ServiceIdentity()
+
+    @property
+    def has_never_answered(self) -> bool:
+        """Its host was asked in vain, so its machine is not identified."""
+        return not self.system_id and classify(self.reason).code in CONNECTION_FAILURES
 
     @property
     def machine_name(self) -> str:
