@@ -294,9 +294,10 @@ def detect_failure_since_election(
     does_any_serve = any(server.is_serving for server in snapshot.app_servers)
     outages = (symptom for symptom in symptoms if _is_backend_outage(symptom))
     do_all_fail = any(_counts_failed_requests(outage) or not does_any_serve for outage in outages)
+    do_servers_work_elsewhere = any(fault.code == "address-holder-failing" for fault in faults)
     if symptoms and snapshot.at - elected_at <= RECONNECTION_TIME:
         title = "The servers are reconnecting"
         yield make_warning(subject, f"{title}: {election}.", title=title)
-    elif do_all_fail and (is_new or (ELECTION_CODE, subject) in history.onsets):
+    elif do_all_fail and not do_servers_work_elsewhere and (is_new or (ELECTION_CODE, subject) in history.onsets):
         link = "have failed since" if history.election_at else "fail, and"
         yield make_critical(subject, f"The servers {link} {election}: they may still use the former Primary.")

@@ -57,6 +57,7 @@ ROLLBACK_INFO_PERIOD = timedelta(days=7)
 def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
     """A member is locked with `db.fsyncLock()`. Critical if writes wait for it; info for a member without a vote."""
     replica_set = snapshot.replica_set
+    is_primary_locked = replica_set.primary is not None and replica_set.primary.backup_lock
     for member in replica_set.members:
         if not member.backup_lock:
             continue
@@ -66,7 +67,7 @@ def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
         needed = member.voting or (default is not None and default.w != "majority")
         if member.writable:
             yield make_critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
-        elif needed and measure_quorum(replica_set).can_acknowledge_writes is False:
+        elif needed and not is_primary_locked and measure_quorum(replica_set).can_acknowledge_writes is False:
             yield make_critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
         else:
             yield (make_warning if member.voting else make_info)(member.name, f"{locked}: it copies no writes. {fix}")

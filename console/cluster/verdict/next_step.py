@@ -24,6 +24,8 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     step = _present_repair(repair) if repair else propose_step(finding, snapshot)
     if step.action and any(other.key == (BLOCKING_RUN_CODE, step.target) for other in snapshot.findings):
         first = f"{repair.instruction}, then " if repair and repair.instruction else ""
+        if finding.code == "balancer-unknown" and not first:  # a resume or a rollback would need its answer
+            return replace(RECOVERY_STEP, label=f"close the unfinished run, then {step.label}")
         return replace(RECOVERY_STEP, label=first + RECOVERY_STEP.label)  # the action would be refused
     name = step.target or finding.subject
     suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")

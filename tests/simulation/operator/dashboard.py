@@ -101,7 +101,13 @@ async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | No
 
 async def _take_step(desk: Desk, step: NextStep) -> None:
     timeline = desk.timeline
-    if step.opens_unfinished_runs:
+    if step.label.startswith("close the unfinished run, then"):
+        for run in desk.session.list_unfinished_runs():
+            await desk.session.close_run(run.run_id, "a test")
+        await asyncio.sleep(SEARCH_S)
+        if (following := _judge_dashboard(desk)) != step:
+            await _take_step(desk, following)
+    elif step.opens_unfinished_runs:
         await RunbookOperator(desk).recover(rolls_back=False)
     elif step.node_to_update:
         await update_file(desk, step.node_to_update)
