@@ -108,7 +108,7 @@ def _warn_of_unlisted_holder(plan: Plan, snapshot: Snapshot) -> Plan:
     if not is_served_elsewhere(snapshot) or not any(any(_list_balancers(step.op)) for step in plan.steps):
         return plan
     risk = "clients use a load balancer outside the cluster file, which will not be changed"
-    return replace(plan, impact=plan.impact.degrade(risk))
+    return replace(plan, impact=plan.impact.degrade(f"{risk}; {plan.impact.summary}"))
 
 
 def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...]) -> Plan:
