@@ -60,7 +60,7 @@ def test_a_machine_or_domain_with_the_majority_cannot_be_lost() -> None:
 def test_hosts_that_have_never_answered_may_be_one_machine() -> None:
     unread = {"machine": "", "system_id": "", "health": Health.UNKNOWN, "reason": "no answer within 2 s"}
     nodes = tuple(replace(node, **unread) if node.machine == "pw3" else node for node in SITE.nodes)
-    assert list_exceptions(replace(SITE, nodes=nodes)) == {"app3": None, "db3": None}
+    assert list_exceptions(replace(SITE, nodes=nodes)) == dict.fromkeys(("app3", "db3", "pw1", "pw2"))
 
 
 def test_nothing_is_promised_without_a_virtual_address() -> None:

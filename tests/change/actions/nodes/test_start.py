@@ -104,7 +104,10 @@ def test_a_server_in_maintenance_stays_there_and_the_reason_is_shown() -> None:
 
 def test_a_load_balancer_may_forget_what_is_out_of_service() -> None:
     made = plan(stopped("lb1", with_pools(calm(), "app2", "lb2", admin=Admin.DRAIN)), "lb1")
-    assert made.notes == ("lb1 starts with its own configuration and may send traffic to app2: repeat the drain then.",)
+    assert made.notes == (
+        "A server that was configured elsewhere while lb1 was down is not added to it.",
+        "lb1 starts with its own configuration and may send traffic to app2: repeat the drain then.",
+    )
 
 
 def test_the_first_member_of_a_set_that_is_down_needs_no_name_to_be_typed() -> None:
