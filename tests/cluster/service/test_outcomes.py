@@ -164,7 +164,7 @@ def test_a_backlog_that_grows_on_all_servers_is_waiting(is_new_console: bool) ->
         site.open_console()
         site.run(6)
     for snapshot in site.run(20):
-        assert summarize(snapshot) == ("CRITICAL", "waiting", ["requests-failing lb1/app"])
+        assert summarize(snapshot) == ("CRITICAL", "partly waiting", ["requests-failing lb1/app"])
 
 
 def test_a_server_that_gets_all_requests_is_not_blamed_for_the_overload() -> None:
