@@ -178,7 +178,8 @@ class ReplicaSet(SimulatedPort, MemoryReplicaSet):
             address=_get_address(member),
             state=self._present_state(member) if is_seen else api.MemberState.DOWN,
             health=api.Health.UP if is_seen else api.Health.DOWN,
-            heartbeat_age_s=member.silence_s,
+            # The console's own timeout is reported at once here, and so includes the time that it would have taken.
+            heartbeat_age_s=member.silence_s + 2.0 if member.silence_s else 0.0,
             lag_s=self._measure_lag_s(member) if is_seen else None,
         )
 

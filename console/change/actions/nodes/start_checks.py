@@ -27,6 +27,7 @@ class NodeToStart(Immutable, kw_only=True):
     balancer: Balancer | None
     hold: Hold | None
     """Why the server is out of service, unless that was only for the time of a stop."""
+    heartbeat_interval_s: float
     has_planned_stop: bool = False
 
     @property
@@ -37,12 +38,14 @@ class NodeToStart(Immutable, kw_only=True):
     def connection_failure(self) -> ReasonCode | None:
         """Set if nothing is left to start, but it does not answer. The program hangs, or is still starting.
 
-        The peers of a member do not count, because they notice a hang only after many seconds.
+        The peer of a member counts only with a current heartbeat, because it reports a hang only after many seconds.
         """
         part = self.member or self.balancer or self.app_server
         if part is None or not self.is_running or self.has_planned_stop or self.server_to_enable:
             return None
         opinions = [part.health]
+        views = [view for _, view in self.member.seen_by] if self.member else []
+        opinions += [view.health for view in views if (view.heartbeat_age_s or 0.0) <= self.heartbeat_interval_s]
         opinions += [entry.check for entry in self.app_server.known_pool_entries] if self.app_server else []
         code = classify(part.reason).code
         return code if Health.UP not in opinions and code in CONNECTION_FAILURES else None
@@ -70,6 +73,7 @@ def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
         member=member if member and member.configured else None,
         balancer=snapshot.find_balancer(name),
         hold=next((hold for hold in snapshot.holds if hold.target == name and not hold.stopped), None),
+        heartbeat_interval_s=snapshot.replica_set.heartbeat_interval_s,
         has_planned_stop=snapshot.find_planned_stop(name) is not None,
     )
 

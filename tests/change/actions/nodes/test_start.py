@@ -11,7 +11,7 @@ from console.change.model.operation import Wait
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
 from console.cluster.fault_tolerance.whatif import SafetyGrade
-from console.cluster.snapshot import Admin, Health, MemberState, ReplicaSet, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, Health, MemberState, PeerView, ReplicaSet, ServiceState, Snapshot
 from tests.change.actions.nodes.stopped_nodes import stopped
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import (
@@ -141,3 +141,11 @@ def test_an_interrupted_start_is_resumed_when_the_service_runs_already() -> None
     still = find_action("start").check_resume
     assert still
     assert all(check.ok for check in still(calm(), plan(stopped("db2"), "db2")))
+
+
+@pytest.mark.parametrize(("heartbeat_age_s", "is_refused"), [(1.0, False), (3.0, True)])
+def test_a_silent_member_needs_no_start_while_a_peer_hears_it(heartbeat_age_s: float, is_refused: bool) -> None:
+    view = PeerView(address="db2:27017", state=MemberState.SECONDARY, health=Health.UP, heartbeat_age_s=heartbeat_age_s)
+    silent = with_member(calm(), "db2", health=Health.UNKNOWN, reason="no answer within 2 s", seen_by=(("db1", view),))
+    made = plan(silent, "db2")
+    assert (bool(made.steps), bool(made.blocking_checks)) == (is_refused, is_refused)
