@@ -14,6 +14,7 @@ from console.cluster.fault_tolerance.serving import (
 from console.cluster.snapshot import Fault, Health, Node, Snapshot
 from console.cluster.snapshot.machines import get_machine_name, list_shared_machines
 from console.cluster.snapshot.services import is_stopped_with, list_service_peers
+from console.values.identity_cache import cache_by_identity
 
 
 def count_spare_machines_for_service(snapshot: Snapshot) -> int:
@@ -29,15 +30,20 @@ def limit_by_shared_services(nodes: tuple[Node, ...], spare_count_by_role: Mappi
 
     Example: app1 and app2 share their nginx with the two load balancers, so only one of three servers can be lost.
     """
+    counts = dict(spare_count_by_role)
+    for (role, other_role), peers in _group_peers_by_roles(nodes).items():
+        if len(peers) > spare_count_by_role[other_role]:
+            counts[role] = min(counts[role], spare_count_by_role[other_role])
+    return counts
+
+
+@cache_by_identity
+def _group_peers_by_roles(nodes: tuple[Node, ...]) -> Mapping[tuple[str, str], Set[str]]:
     peers_by_roles: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
     for node, peer in _list_possible_peers(nodes):
         for roles in product(node.roles, peer.roles):
             peers_by_roles[roles].add(peer.name)
-    counts = dict(spare_count_by_role)
-    for (role, other_role), peers in peers_by_roles.items():
-        if len(peers) > spare_count_by_role[other_role]:
-            counts[role] = min(counts[role], spare_count_by_role[other_role])
-    return counts
+    return peers_by_roles
 
 
 def _list_possible_peers(nodes: tuple[Node, ...]) -> Iterator[tuple[Node, Node]]:
