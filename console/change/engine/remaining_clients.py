@@ -1,6 +1,6 @@
 """The clients that the change of a server has not reached; the result names them, because "done" suggests none."""
 
-from console.change.actions.pools.down_balancers import is_left_out_unread, list_backend_servers
+from console.change.actions.pools.down_balancers import has_pool_operations, is_left_out_unread
 from console.change.model.plan import Plan
 from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
@@ -52,4 +52,4 @@ def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
 def _is_change_of_pools(plan: Plan, snapshot: Snapshot) -> bool:
     """A repeated drain has no steps, but the same purpose."""
     is_withdrawal = plan.effect.takes_out_of_service and snapshot.find_app_server(plan.target) is not None
-    return is_withdrawal or any(server for step in plan.steps for server in list_backend_servers(step.op))
+    return is_withdrawal or has_pool_operations(plan)

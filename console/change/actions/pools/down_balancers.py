@@ -89,6 +89,10 @@ def is_left_out_unread(plan: Plan, balancer: str) -> bool:
     return (f"{balancer} health", "unreachable") in plan.state_fingerprint
 
 
+def has_pool_operations(plan: Plan) -> bool:
+    return any(any(_list_balancers(step.op)) for step in plan.steps)
+
+
 def _add_stop_checks(plan: Plan, snapshot: Snapshot) -> Plan:
     """Also for a server that the other load balancers have in maintenance, or in no backend."""
     servers = (*snapshot.app_servers, *snapshot.spare_servers)
@@ -105,7 +109,7 @@ def _add_stop_checks(plan: Plan, snapshot: Snapshot) -> Plan:
 
 def _warn_of_unlisted_holder(plan: Plan, snapshot: Snapshot) -> Plan:
     """No step reaches the load balancer that has the clients, so a stop cannot drain its server first."""
-    if not is_served_elsewhere(snapshot) or not any(any(_list_balancers(step.op)) for step in plan.steps):
+    if not is_served_elsewhere(snapshot) or not has_pool_operations(plan):
         return plan
     risk = "clients use a load balancer outside the cluster file, which will not be changed"
     return replace(plan, impact=plan.impact.degrade(f"{risk}; {plan.impact.summary}"))
