@@ -108,8 +108,10 @@ def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
         yield check
     elif (result.age_s or 0.0) > MAX_FAILOVER_STATE_AGE_S:
         yield Check.from_failed_read(title, Reason(describe_age(result.age_s), ReasonCode.OUTDATED))
+    elif result.fault:
+        yield replace(check, is_warning_only=True)
     else:
-        yield replace(check, is_warning_only=True, fix=f"check the certificate of {name} yourself")
+        yield replace(check, is_warning_only=True, fix=f"check the certificate and the answer of {name} yourself")
 
 
 def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:

@@ -217,6 +217,7 @@ async def test_only_what_clients_would_meet_is_a_fault(
         [check] = (c for c in (await make_plan(session, "stop", "lb1")).checks if c.name == "test request to lb2")
         assert (check.result, text in check.actual) == (result, True)
         assert bool(session.poller.snapshot().findings) == (result == "failed")
+        assert result != "warning" or check.fix == "check the certificate and the answer of lb2 yourself"
 
 
 @pytest.mark.thorough
