@@ -130,6 +130,8 @@ class MemberReader:
             sent_at = datetime.now(UTC)
             self._status = await client.admin.command("replSetGetStatus")
             self.timed_status = TimedStatus(self._status, sent_at, datetime.now(UTC))
+            if self._version == "":
+                self._version = None  # ask again: a member that was still starting has refused the question
             if self._status.get("myState") == PRIMARY_STATE:
                 self.status_as_primary = self.timed_status
         except OperationFailure as error:

@@ -91,3 +91,19 @@ async def test_a_spare_whose_version_needs_a_login_is_known_by_its_protocol(uri:
     answers["buildInfo"] = answers["find"] = {"ok": 0, "code": 13, "errmsg": "requires authentication"}
     spare = await read_spare(uri)
     assert (spare.health, spare.version) == (Health.UP, "8.1")
+
+
+@pytest.mark.parametrize("code", [18, 211], ids=["login", "signing keys"])
+async def test_a_version_that_a_starting_member_refuses_is_read_later(uri: str, answers: Answers, code: int) -> None:
+    answers["handshake"]["maxWireVersion"] = 25
+    answers["find"] = {"ok": 1, "cursor": {"id": 0, "firstBatch": []}}
+    answers["buildInfo"] = answers["replSetGetStatus"] = {"ok": 0, "code": code, "errmsg": "not ready"}
+    port = MongoDB(MongoDB.Settings(uri=uri, deadline_s=10), Context(name="rs0"))
+    try:
+        [starting] = await port.look()
+        answers["buildInfo"] = {"ok": 1, "version": "8.0.23"}
+        answers["replSetGetStatus"] = {"ok": 1, "myState": 2, "members": []}
+        [started] = await port.look()
+    finally:
+        await port.close()
+    assert (starting.itself.version, started.itself.version) == ("", "8.0.23")

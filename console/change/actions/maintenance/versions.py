@@ -42,12 +42,13 @@ def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
     """A member runs this series or release, and replicates."""
     member = snapshot.find_member(name) or Member(name=name, address=name)
     fault = describe_member_fault(member)
+    fix = f"install that version on {name}, and restart it" if member.version else UNREAD_FIX
     return Check(
         name=f"version of {name}",
         ok=_runs_version(member, version) and not fault,
         actual=", ".join(filter(None, (member.version or "unknown", fault))),
         expected=f"{version or 'known'}, up and caught up",
-        fix=suggest_member_fix(member) if fault else f"install that version on {name}, and restart it",
+        fix=suggest_member_fix(member) if fault else fix,
     )
 
 
