@@ -637,6 +637,31 @@ CASES = {
         ],
         "run stop app3: DEGRADED",
     ),
+    "the start of a faulty standby while its peer is off": (
+        Site(preempts=False),
+        [
+            Fault("harmful file", "lb1"),
+            Act("reload", "lb1"),
+            FollowCard(2),
+            Fault("power cut", "lb2"),
+            Wait(12),
+            Act("start", "lb1"),
+        ],
+        "start lb1: DEGRADED, lb1 has not passed its test request",
+    ),
+    "the start of a faulty standby from a new console": (
+        Site(preempts=False),
+        [
+            Fault("harmful file", "lb1"),
+            Act("reload", "lb1"),
+            FollowCard(2),
+            Fault("power cut", "lb2"),
+            Wait(12),
+            Reopen(),
+            Act("start", "lb1"),
+        ],
+        "start lb1: DEGRADED, lb1 has not passed its test request",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -240,11 +240,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         )
     if not service_runs and len(snapshot.balancers) > 1:
         notes.append(MISSING_SERVERS_NOTE.format(name))
-    if _may_unread_peer_serve(snapshot, name):
-        risk = f"{name} may take the clients of a load balancer that cannot be read"
-        plan = replace(plan, impact=plan.impact.degrade(risk))
-    elif used := _find_held_server_in_use(snapshot, name):
-        risk = f"{name} may take the clients, and will not use {used}, which now serves them despite its hold"
+    if risk := _describe_risk_of_return(snapshot, own):
         plan = replace(plan, impact=plan.impact.degrade(risk))
     return replace(
         plan,
@@ -253,6 +249,27 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         state_fingerprint=(*plan.state_fingerprint, *make_state_fingerprint(snapshot, name)),
         notes=(*plan.notes, *notes),
     )
+
+
+def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus) -> str:
+    """Why clients may get less from it than from a peer, now or when that peer returns; empty if there is no reason."""
+    name = own.node
+    if _may_unread_peer_serve(snapshot, name):
+        return f"{name} may take the clients of a load balancer that cannot be read"
+    if used := _find_held_server_in_use(snapshot, name):
+        return f"{name} may take the clients, and will not use {used}, which now serves them despite its hold"
+    if _may_still_be_faulty(snapshot, own) and not list_successor_balancers(snapshot, name):
+        return f"{name} has not passed its test request, and may keep the clients when a peer returns"
+    return ""
+
+
+def _may_still_be_faulty(snapshot: Snapshot, own: FailoverStatus) -> bool:
+    """Without a peer to compare with, a failed test counts only if the load balancer was taken out for a fault."""
+    result = own.standby_result
+    if result is None or result.has_passed or find_balancer(snapshot, own.node).health is not Health.UP:
+        return False
+    hold = snapshot.find_hold(own.node)
+    return bool(result.fault or (hold and hold.fault))
 
 
 def _find_held_server_in_use(snapshot: Snapshot, name: str) -> str:
