@@ -15,6 +15,8 @@ from pathlib import Path
 
 import psutil
 
+from console.lab.processes import identify
+
 REBOOT_STATUS = 133
 """The exit status of systemd-nspawn --keep-unit after a reboot of the host."""
 INIT = "/usr/sbin/lab-init"
@@ -43,19 +45,20 @@ class Process:
     """A process, identified by its pid and start time."""
 
     pid: int
-    created_s: float
+    start_ticks: int
+    """Since the boot, so that a step of the clock does not make it another process."""
 
     @classmethod
     def of(cls, pid: int) -> "Process":
-        """The running process of that pid. Raises psutil.NoSuchProcess."""
-        return cls(pid, psutil.Process(pid).create_time())
+        """The process that has this pid now."""
+        return cls(pid, identify(pid).start_ticks)
 
     @property
     def now(self) -> psutil.Process | None:
         """The process, or None if it has ended."""
         with suppress(psutil.Error):
             found = psutil.Process(self.pid)
-            if found.create_time() == self.created_s and _runs(found):
+            if identify(self.pid).start_ticks == self.start_ticks and _runs(found):
                 return found
         return None
 
