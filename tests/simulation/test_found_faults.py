@@ -662,6 +662,17 @@ CASES = {
         ],
         "start lb1: DEGRADED, lb1 has not passed its test request",
     ),
+    "a standby whose other server fails on the holder": (
+        Site(server_count=2, shares_machines=True, shares_service=True),
+        [
+            Fault("crash", "lb2", after_steps=2),
+            Replace("lb1"),
+            Act("start", "lb2"),
+            Fault("errors", "app2"),
+            FollowCard(),
+        ],
+        "can lose 0 application servers, 1 member, 0 load balancers, 0 machines",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

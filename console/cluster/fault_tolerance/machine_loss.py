@@ -7,6 +7,7 @@ from itertools import product
 from console.cluster.fault_tolerance.serving import (
     BackendKey,
     count_serving_by_backend,
+    find_failing_servers,
     group_by_backend,
     group_by_state,
     is_serving,
@@ -20,9 +21,19 @@ from console.values.identity_cache import cache_by_identity
 def count_spare_machines_for_service(snapshot: Snapshot) -> int:
     """How many machines may be lost, whichever they are, with a load balancer and a server in each backend left."""
     standbys = (b.name for b in snapshot.balancers if b.health is Health.UP and b.can_take_over)
-    pools = ([s.name for s, entry in pool if is_serving(s, entry)] for pool in group_by_backend(snapshot).values())
+    pools = list_working_servers(snapshot)
     counts = (len({get_machine_name(snapshot.nodes, name) for name in names}) for names in (standbys, *pools))
     return max(0, min(counts) - 1)
+
+
+def list_working_servers(snapshot: Snapshot) -> Iterator[set[str]]:
+    """For each backend of each load balancer. A standby has no traffic, so the errors that its peers count apply."""
+    pools = group_by_backend(snapshot)
+    failing_by_backend: defaultdict[str, set[str]] = defaultdict(set)
+    for (_, backend), pool in pools.items():
+        failing_by_backend[backend] |= find_failing_servers(pool)
+    for (_, backend), pool in pools.items():
+        yield {server.name for server, entry in pool if is_serving(server, entry)} - failing_by_backend[backend]
 
 
 def limit_by_shared_services(nodes: tuple[Node, ...], spare_count_by_role: Mapping[str, int]) -> dict[str, int]:

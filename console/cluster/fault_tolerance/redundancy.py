@@ -13,6 +13,7 @@ from console.cluster.fault_tolerance.machine_loss import (
     count_spare_machines_for_service,
     group_running_members,
     limit_by_shared_services,
+    list_working_servers,
 )
 from console.cluster.fault_tolerance.reachability import find_broken_links, list_members_receiving_writes
 from console.cluster.fault_tolerance.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
@@ -93,7 +94,7 @@ def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
     """How many load balancers, servers, members and machines may be lost, one at a time; 0 if unknown."""
     spare_count_by_role = {
         "balancer": count_spare_balancers(snapshot),
-        "app": 0 if _are_only_standbys_read(snapshot) else max(0, count_serving_servers(snapshot) - 1),
+        "app": _count_spare_servers(snapshot),
         "member": measure_quorum(snapshot.replica_set).tolerated_losses,
     }
     counts = limit_by_shared_services(snapshot.nodes, spare_count_by_role)
@@ -154,6 +155,15 @@ def describe_votes(snapshot: Snapshot, after: Quorum) -> str:
     if after.votes_up >= after.majority and not after.electable_count:
         return "no member can become Primary"
     return f"{after.votes_up} of {snapshot.replica_set.votes} votes, {after.majority} needed"
+
+
+def _count_spare_servers(snapshot: Snapshot) -> int:
+    """On a shared machine, the loss of a server can move the clients to a standby."""
+    if _are_only_standbys_read(snapshot):
+        return 0
+    if list_shared_machines(snapshot.nodes):
+        return max(0, min(map(len, list_working_servers(snapshot)), default=0) - 1)
+    return max(0, count_serving_servers(snapshot) - 1)
 
 
 def _are_only_standbys_read(snapshot: Snapshot) -> bool:
