@@ -29,7 +29,7 @@ async def test_a_server_is_not_stopped_while_only_the_console_is_cut_off(site: S
     await site.prepare(make_file(site))
     wait_until("lb1 has the address", lambda: list_holders(site) == ["lb1"])
     with site.lab.blackhole("lb1", 22), site.make_clients() as clients:
-        await run_without_lb1(site, "maint")
+        assert "app2 may still get clients through lb1" in await run_without_lb1(site, "maint", code=5)
         assert "lb1 may still serve clients" in await run_without_lb1(site, "stop", code=3)
     print(f"{clients.request_count} requests")
     assert not clients.failures
