@@ -1,7 +1,7 @@
 """What is left when whole machines or services are lost, where these have several roles."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Iterator, Mapping, Sequence, Set
 from itertools import product
 
 from console.cluster.fault_tolerance.serving import (
@@ -26,14 +26,17 @@ def count_spare_machines_for_service(snapshot: Snapshot) -> int:
     return max(0, min(counts) - 1)
 
 
-def list_working_servers(snapshot: Snapshot) -> Iterator[set[str]]:
+@cache_by_identity
+def list_working_servers(snapshot: Snapshot) -> Sequence[Set[str]]:
     """For each backend of each load balancer. A standby has no traffic, so the errors that its peers count apply."""
     pools = group_by_backend(snapshot)
     failing_by_backend: defaultdict[str, set[str]] = defaultdict(set)
     for (_, backend), pool in pools.items():
         failing_by_backend[backend] |= find_failing_servers(pool)
-    for (_, backend), pool in pools.items():
-        yield {server.name for server, entry in pool if is_serving(server, entry)} - failing_by_backend[backend]
+    return [
+        {server.name for server, entry in pool if is_serving(server, entry)} - failing_by_backend[backend]
+        for (_, backend), pool in pools.items()
+    ]
 
 
 def limit_by_shared_services(nodes: tuple[Node, ...], spare_count_by_role: Mapping[str, int]) -> dict[str, int]:
@@ -86,7 +89,7 @@ def group_running_members(snapshot: Snapshot) -> list[set[str]]:
 def does_service_survive(snapshot: Snapshot, lost_nodes: Set[str]) -> bool:
     """Whether each backend keeps a server on the load balancers that are left and can take clients."""
     lost_balancers = lost_nodes | {balancer.name for balancer in snapshot.balancers if not balancer.can_take_over}
-    counts = count_servers_left(snapshot, lost_nodes)
+    counts = count_servers_after_move(snapshot, lost_nodes, holders=lost_nodes)
     return min((count for (balancer, _), count in counts.items() if balancer not in lost_balancers), default=0) > 0
 
 
@@ -96,10 +99,10 @@ def count_servers_after_move(snapshot: Snapshot, lost_nodes: Set[str], holders: 
     failing = (
         group for group in groups if any(e.balancer in holders and e.fault is Fault.ERRORS for e in group[0].entries)
     )
-    return count_servers_left(snapshot, lost_nodes | {server.name for group in failing for server in group})
+    return _count_servers_left(snapshot, lost_nodes | {server.name for group in failing for server in group})
 
 
-def count_servers_left(snapshot: Snapshot, lost_nodes: Set[str]) -> dict[BackendKey, int]:
+def _count_servers_left(snapshot: Snapshot, lost_nodes: Set[str]) -> dict[BackendKey, int]:
     """How many servers would still serve in each known backend."""
     left = dict(count_serving_by_backend(snapshot))
     for server in filter(None, map(snapshot.find_app_server, lost_nodes)):

@@ -10,7 +10,7 @@ from console.cluster.findings.signs_of_life import gives_no_sign_of_life, is_mac
 from console.cluster.findings.titles import make_title
 from console.cluster.headroom.recommendations import advise
 from console.cluster.sizing import GB, Need, Sizing, SizingRow
-from console.cluster.snapshot import Admin, Health, Hold, Probe, Severity, Snapshot, SuccessState
+from console.cluster.snapshot import Admin, Fault, Health, Hold, Probe, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.machines import list_machines
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes
@@ -140,6 +140,12 @@ def test_a_change_that_leaves_all_servers_on_one_machine_is_degraded(domain: str
         "the loss of pw1 would then stop service",
     )
     assert assess_impact(before, simulate_server_in_maint(before, "app2")).grade is SafetyGrade.SAFE
+
+
+def test_a_server_that_fails_on_the_holder_does_not_make_the_loss_of_its_machine_survivable() -> None:
+    before = with_pools(make_small_site(), "app3", balancer="lb1", fault=Fault.ERRORS)
+    impact = assess_impact(before, simulate_server_in_maint(before, "app2"))
+    assert impact.considerations[-1] == "the loss of pw1 would then stop service"
 
 
 def test_the_requirements_count_machines() -> None:
