@@ -8,9 +8,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.change.actions.balancers.checks import check_standby
 from console.change.model.plan import describe_blocking_checks
 from console.cluster.findings.console_state import detect_nodes_not_read_yet
-from console.cluster.snapshot import ProbeFailure
+from console.cluster.snapshot import Health, ProbeFailure
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.verdict.next_step import suggest_next_step
 from console.ports.protocols import ProbeReply
@@ -24,6 +25,7 @@ from tests.change.action_cases import start_confirmed
 from tests.change.actions.balancers.pair import make_plan, open_pair, run_action
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
+from tests.cluster.pictures import with_balancer
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
@@ -134,6 +136,14 @@ async def test_a_fault_is_found_by_a_plan_and_refuses_it(tmp_path: Path, reply: 
 
 
 @pytest.mark.thorough
+async def test_a_proved_fault_keeps_its_fix_when_it_only_warns(tmp_path: Path) -> None:
+    async with open_site(tmp_path) as (session, world):
+        damage(world, "lb2", EXPIRED)
+        await make_plan(session, "stop", "lb1")
+        [check] = check_standby(with_balancer(session.snapshot, "lb1", health=Health.DOWN), "lb2")
+    assert (check.result, check.fix) == ("warning", "correct that on lb2, then run `reload lb2` or `restart lb2`")
+
+
 async def test_a_fault_is_a_finding_until_its_repair(tmp_path: Path) -> None:
     async with open_site(tmp_path) as (session, world):
         await asyncio.sleep(20)

@@ -5,7 +5,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from console.change.actions.maintenance.versions import check_upgrade_path
+from console.change.actions.maintenance.versions import check_member_version, check_upgrade_path
+from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
 from console.cli.root import root
@@ -13,6 +14,7 @@ from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from tests.change.actions.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
+from tests.cluster.pictures import calm, with_member
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 
@@ -38,6 +40,14 @@ async def test_the_upgrade_path(tmp_path: Path, compatibility: str, version: str
         check = check_upgrade_path(await session.refresh(), version)
     assert check.ok == (not problem)
     assert problem in check.actual
+
+
+@pytest.mark.parametrize(
+    ("version", "fix"), [("7.0.34", "install that version on db2, and restart it"), ("", UNREAD_FIX)]
+)
+def test_an_installation_is_advised_only_if_the_version_is_known(version: str, fix: str) -> None:
+    check = check_member_version(with_member(calm(), "db2", version=version), "db2", "8.0")
+    assert (check.ok, check.fix) == (False, fix)
 
 
 async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path: Path) -> None:
