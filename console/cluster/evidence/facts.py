@@ -6,11 +6,14 @@ from datetime import datetime, timedelta
 from console.cluster.evidence.clues import Clue, ClueKind, Resource
 from console.cluster.evidence.quotes import DETECTION_TIME, RECENT_TIME, SLOW_DETECTION_TIME, Fault
 from console.cluster.evidence.reports import NodeReport
+from console.cluster.snapshot import Balancer
 from console.cluster.snapshot.evidence import HostFact
 
 CHANGE_TIME = timedelta(minutes=10)
 """How long before a fault a change is "just before" it."""
 CLOCK_TOLERANCE = timedelta(seconds=2)
+MAX_UPTIME_S = 10**9
+"""A damaged answer must not give a time that cannot be represented."""
 EFFECT_RESOURCES = (Resource.WORKERS, Resource.CPU)
 """These also run out as an effect of other faults."""
 
@@ -55,12 +58,17 @@ def find_start_time(report: NodeReport) -> datetime | None:
     return max((clue.at for clue in report.clues if clue.at and clue.is_main and clue.change == "start"), default=None)
 
 
-def has_newer_files(report: NodeReport, fault: Fault) -> bool:
-    """Whether a restart would load something that was changed just before the fault, or since."""
+def has_newer_files(report: NodeReport, fault: Fault, balancer: Balancer | None) -> bool:
+    """Whether a restart would load something that was changed just before the fault, or since.
+
+    Only systemd reports the starts on a host. A load balancer also reports its own uptime.
+    """
     clues = [clue for clue in report.clues if clue.is_main]
-    loads = [
-        clue.at + CLOCK_TOLERANCE for clue in clues if clue.at and (clue.change == "start" or clue.is_running_again)
-    ]
+    starts = [clue.at for clue in clues if clue.at and (clue.change == "start" or clue.is_running_again)]
+    if balancer and balancer.uptime_s is not None:
+        uptime_s = min(max(0, balancer.uptime_s), MAX_UPTIME_S)
+        starts.append(fault.now - timedelta(seconds=uptime_s + (balancer.age_s or 0.0)))
+    loads = [start + CLOCK_TOLERANCE for start in starts]
     since = max([fault.noticed_at - (CHANGE_TIME if fault.is_time_known else RECENT_TIME), *loads])
     return any(clue.change == "files" and clue.at and clue.at > since for clue in clues)
 

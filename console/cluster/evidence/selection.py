@@ -68,7 +68,9 @@ def select_evidence(
         awaited_nodes=tuple(node for node, report in asked.items() if report.logs_read_at is None),
         unasked_node_count=scope.unasked_count,
         start_times=tuple((node, at) for node in scope.affected if (at := find_start_time(reports[node]))),
-        outdated_nodes=tuple(node for node in scope.affected if has_newer_files(reports[node], fault)),
+        outdated_nodes=tuple(
+            node for node in scope.affected if has_newer_files(reports[node], fault, snapshot.find_balancer(node))
+        ),
         heavy_requests=heavy,
         is_one_operation_slow=max((report.slow_operation_count for report in asked.values()), default=0) == 1,
     )

@@ -13,7 +13,7 @@ from console.presentation.card import present_card
 from tests.change.repair.test_search import find_repair
 from tests.cluster.evidence import situations
 from tests.cluster.evidence.situations import AGE_S, SERVERS, Situation, all_servers_fail
-from tests.cluster.pictures import calm, with_pools, with_server
+from tests.cluster.pictures import calm, with_balancer, with_pools, with_server
 
 ALL = "app1, app2 and app3"
 SEARCH = f"find and correct the common fault on {ALL}"
@@ -34,6 +34,12 @@ def change_files(situation: Situation, nodes: str = SERVERS, time: float = -5) -
 def test_a_restart_needs_recent_files_that_are_newer_than_the_process(changed: int, started: int, step: str) -> None:
     situation = all_servers_fail().add_clue(SERVERS, ClueKind.CHANGE, "it was started", started, change="start")
     assert read_card(change_files(situation, time=changed))["Now"] == step
+
+
+@pytest.mark.parametrize(("uptime_s", "is_outdated"), [(30, False), (900, True), (10**30, True), (None, True)])
+def test_a_load_balancer_has_loaded_the_files_from_before_its_start(uptime_s: int | None, is_outdated: bool) -> None:
+    situation = Situation(with_balancer(all_servers_fail().snapshot, "lb1", uptime_s=uptime_s))
+    assert ("lb1" in change_files(situation, "lb1", time=-60).select().outdated_nodes) is is_outdated
 
 
 @pytest.mark.parametrize(
