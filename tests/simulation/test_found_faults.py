@@ -673,6 +673,18 @@ CASES = {
         ],
         "can lose 0 application servers, 1 member, 0 load balancers, 0 machines",
     ),
+    "an unfinished run beside a stopped runbook": (
+        Site(members="arbiter", admin_servers=("app1",), checks_database=True),
+        [
+            Fault("crash", "db1"),
+            Fault("crash", "db3"),
+            Wait(15),
+            FollowRunbook("recover-majority", {"survivor": "db2"}),
+            Act("restart", "app1"),
+            FollowCard(2),
+        ],
+        "Now: resume, roll back or close the unfinished run on app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -23,10 +23,7 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     repair = snapshot.find_repair(finding)
     step = _present_repair(repair) if repair else propose_step(finding, snapshot)
     if step.action and any(other.key == (BLOCKING_RUN_CODE, step.target) for other in snapshot.findings):
-        first = f"{repair.instruction}, then " if repair and repair.instruction else ""
-        if finding.code == "balancer-unknown" and not first:  # a resume or a rollback would need its answer
-            return replace(RECOVERY_STEP, label=f"close the unfinished run, then {step.label}")
-        return replace(RECOVERY_STEP, label=first + RECOVERY_STEP.label)  # the action would be refused
+        return _suggest_ending_run(step, finding)
     name = step.target or finding.subject
     suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
     can_wait = suggests_start and finding.severity is not Severity.CRITICAL and not (repair or step.node_to_update)
@@ -38,6 +35,15 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     if held is None or not step.action or (is_part_of_repair and finding.severity is not Severity.CRITICAL):
         return step
     return replace(step, label=f"{step.label} ({held.owner} works on it: {held.reason})")
+
+
+def _suggest_ending_run(step: NextStep, finding: Finding) -> NextStep:
+    """An unfinished run would refuse the step. It is named by its target, because there may be several."""
+    first = f"{step.repair.instruction}, then " if step.repair and step.repair.instruction else ""
+    label = f"{first}{RECOVERY_STEP.label} on {step.target}"
+    if finding.code == "balancer-unknown" and not first:  # a resume or a rollback would need its answer
+        label = f"close the unfinished run, then {step.label}"
+    return replace(RECOVERY_STEP, label=label, target=step.target)
 
 
 def _present_repair(repair: Repair) -> NextStep:

@@ -108,7 +108,7 @@ async def _take_step(desk: Desk, step: NextStep) -> None:
         if (following := _judge_dashboard(desk)) != step:
             await _take_step(desk, following)
     elif step.opens_unfinished_runs:
-        await RunbookOperator(desk).recover(rolls_back=False)
+        await RunbookOperator(desk).recover(rolls_back=False, target=step.target)
     elif step.node_to_update:
         await update_file(desk, step.node_to_update)
     elif step.repair and step.repair.grade:

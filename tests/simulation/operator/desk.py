@@ -71,16 +71,15 @@ class Desk:
         await self._watcher
         return run.outcome
 
-    async def recover_run(self, *, rolls_back: bool) -> None:
+    async def recover_run(self, run_id: str, *, rolls_back: bool) -> None:
         """A run that cannot be continued is closed."""
         session = self.session
-        for run_id in [run.run_id for run in session.list_unfinished_runs()[-1:]]:
-            with suppress(PlanError):
-                plan = await session.read_recovery_plan(run_id, roll_back=rolls_back)
-                (session.undo if rolls_back else session.resume)(run_id, confirm_as_person(session, plan, run_id), plan)
-                await self._watcher
-            with suppress(PlanError):
-                await session.close_run(run_id, "a test")
+        with suppress(PlanError):
+            plan = await session.read_recovery_plan(run_id, roll_back=rolls_back)
+            (session.undo if rolls_back else session.resume)(run_id, confirm_as_person(session, plan, run_id), plan)
+            await self._watcher
+        with suppress(PlanError):
+            await session.close_run(run_id, "a test")
 
     async def _watch(self, run: Run, mode: RunMode, *, is_next_step: bool) -> None:
         timeline = self.timeline

@@ -35,11 +35,13 @@ class RunbookOperator:
         if await self._follow(await RunbookRun.start(session, self, runbook, values, "a test")):
             self._timeline.counts[f"runbook {event.name}"] += 1
 
-    async def recover(self, *, rolls_back: bool) -> None:
-        """The newest unfinished runbook, or else the newest unfinished run."""
-        _, runbooks = self._desk.session.list_interrupted_runs_and_runbooks()
-        if not runbooks:
-            await self._desk.recover_run(rolls_back=rolls_back)
+    async def recover(self, *, rolls_back: bool, target: str = "") -> None:
+        """The unfinished run on the target, or else the newest unfinished runbook, or else the newest run."""
+        runs, runbooks = self._desk.session.list_interrupted_runs_and_runbooks()
+        named = [run for run in runs if target and run.target == target]
+        if named or not runbooks:
+            for state in (named or self._desk.session.list_unfinished_runs())[-1:]:
+                await self._desk.recover_run(state.run_id, rolls_back=rolls_back)
             return
         self._timeline.tell(f"{'roll back' if rolls_back else 'resume'} the runbook")
         run = await RunbookRun.resume(self._desk.session, self, runbooks[-1].id)
