@@ -43,14 +43,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        parts: [check, safety, working-day, workflow old-sqlite site model kill archive clone]
+        parts: [live lint, thorough, safety simulation, working-day, workflow old-sqlite site model kill archive clone]
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
       - run: chown -R root:root .  # git refuses a checkout of another user
       - run: .ci/run packages programs ${{ matrix.parts }}
         env:
-          THOROUGH: all  # for `safety`, which has a machine of its own here
+          THOROUGH: all  # these parts have several machines here
 
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
