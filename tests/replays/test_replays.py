@@ -60,7 +60,8 @@ def check_fault(fault: Fault, recording: Recording, readings: list[Reading], fir
     assert any(map(fault.cause.is_first_in, before_repair)), f"{fault.cause} was never the first finding"
 
 
-async def test_the_backlog_after_a_lock_has_a_card() -> None:
-    frames = await play(decode(read_document("lock-primary")))
-    codes = [cause.code for frame in frames for cause in list_causes(frame.snapshot)]
-    assert list(dict.fromkeys(codes)) == ["backup-lock", "writes-recovering"]
+@pytest.mark.parametrize(("name", "has_backlog"), [("freeze-disk-of-primary", True), ("lock-primary", False)])
+async def test_a_backlog_has_a_card_only_if_clients_still_wait(name: str, has_backlog: bool) -> None:
+    frames = await play(decode(read_document(name)))
+    codes = {cause.code for frame in frames for cause in list_causes(frame.snapshot)}
+    assert ("writes-recovering" in codes) is has_backlog

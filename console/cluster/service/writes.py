@@ -41,14 +41,18 @@ class BacklogTracker:
         self._traffic: Traffic | None = None
 
     def prolong_failure(self, writes: Availability, replica_set: ReplicaSet) -> Availability:
-        """Until as many writes have ended as were waiting, or they are quick again."""
+        """Until writes are quick again, or fewer of those that waited are left than have ended since the last reading.
+
+        The rest then ends before the next reading. Example: 62 writes have waited for a lock, and 60 have ended.
+        """
         traffic = replica_set.facts.write_traffic
         if traffic and writes.is_failing:
             self._count = traffic.waiting
         elif traffic is None or (traffic.response_ms or 0.0) < 1000 * STALLED_AFTER_S:
             self._count = 0
         elif traffic != self._traffic:
-            self._count -= traffic.succeeded
+            left = self._count - traffic.succeeded
+            self._count = left if left > traffic.succeeded else 0
         self._traffic = traffic
         if writes.is_failing or self._count <= 0:
             return writes
