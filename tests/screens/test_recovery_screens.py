@@ -8,6 +8,7 @@ from console.tui.app import Console
 from console.tui.screens.interrupted import InterruptedRunsScreen
 from console.tui.screens.recovery import RecoveryDialog
 from console.tui.screens.text import TextScreen
+from console.values.outcome import Outcome
 from plugins.memory import world
 from tests.change.engine.runs import finish, start_as_person, stop_after_step
 from tests.change.sharing.colleagues import CLUSTER, open_console
@@ -16,7 +17,7 @@ from tests.tui.driver import Driver, drive, make_console
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time, pytest.mark.usefixtures("fixed_names_and_times")]
 
-SCREENS = ("recovery-card", "recovery-rollback", "recovery-refused")
+SCREENS = ("recovery-card", "recovery-rollback", "recovery-refused", "recovery-blocked")
 
 
 async def open_after_stopped_start(folder: Path, *, is_primary: bool = False) -> Console:
@@ -25,6 +26,13 @@ async def open_after_stopped_start(folder: Path, *, is_primary: bool = False) ->
         await stop_after_step(ann, 1, "start", "db3")
         if is_primary:
             await finish(await start_as_person(ann, "step-down", "db1", to="db3"))
+    return make_console(CLUSTER, lambda _: open_console(folder, "ann"), folder / "ann")
+
+
+async def open_after_failed_restart(folder: Path) -> Console:
+    async with open_console(folder, "ann") as ann:
+        world(CLUSTER).unstartable_nodes.add("db3")
+        await finish(await start_as_person(ann, "restart", "db3"), Outcome.UNKNOWN)
     return make_console(CLUSTER, lambda _: open_console(folder, "ann"), folder / "ann")
 
 
@@ -42,10 +50,13 @@ async def ask_for_rollback(pilot: Driver) -> None:
 async def test_screen(as_approved: Gallery, tmp_path: Path, name: str) -> None:
     async def go_to_screen(pilot: Driver) -> None:
         await pilot.until(lambda: bool(pilot.app.feed.interrupted_notices))
-        if name != "recovery-card":
+        if name in ("recovery-rollback", "recovery-refused"):
             await ask_for_rollback(pilot)
 
-    app = await open_after_stopped_start(tmp_path, is_primary=name == "recovery-refused")
+    if name == "recovery-blocked":
+        app = await open_after_failed_restart(tmp_path)
+    else:
+        app = await open_after_stopped_start(tmp_path, is_primary=name == "recovery-refused")
     await as_approved(app, name, go_to_screen)
 
 
