@@ -144,6 +144,7 @@ async def test_a_proved_fault_keeps_its_fix_when_it_only_warns(tmp_path: Path) -
     assert (check.result, check.fix) == ("warning", "correct that on lb2, then run `reload lb2` or `restart lb2`")
 
 
+@pytest.mark.thorough
 async def test_a_fault_is_a_finding_until_its_repair(tmp_path: Path) -> None:
     async with open_site(tmp_path) as (session, world):
         await asyncio.sleep(20)
