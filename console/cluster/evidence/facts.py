@@ -12,8 +12,6 @@ from console.cluster.snapshot.evidence import HostFact
 CHANGE_TIME = timedelta(minutes=10)
 """How long before a fault a change is "just before" it."""
 CLOCK_TOLERANCE = timedelta(seconds=2)
-MAX_UPTIME_S = 10**9
-"""A damaged answer must not give a time that cannot be represented."""
 EFFECT_RESOURCES = (Resource.WORKERS, Resource.CPU)
 """These also run out as an effect of other faults."""
 
@@ -65,9 +63,8 @@ def has_newer_files(report: NodeReport, fault: Fault, balancer: Balancer | None)
     """
     clues = [clue for clue in report.clues if clue.is_main]
     starts = [clue.at for clue in clues if clue.at and (clue.change == "start" or clue.is_running_again)]
-    if balancer and balancer.uptime_s is not None:
-        uptime_s = min(max(0, balancer.uptime_s), MAX_UPTIME_S)
-        starts.append(fault.now - timedelta(seconds=uptime_s + (balancer.age_s or 0.0)))
+    if balancer and (started_at := balancer.find_start_time(fault.now)):
+        starts.append(started_at)
     loads = [start + CLOCK_TOLERANCE for start in starts]
     since = max([fault.noticed_at - (CHANGE_TIME if fault.is_time_known else RECENT_TIME), *loads])
     return any(clue.change == "files" and clue.at and clue.at > since for clue in clues)

@@ -155,9 +155,8 @@ def _recall_starts(history: ReplicaSetHistory, snapshot: Snapshot) -> Iterator[I
     """An uptime does not show why a process was started, so these are only events."""
     starts = [(m.started_at, snapshot.get_member_name(m.address), "started") for m in history.members if m.started_at]
     for balancer in snapshot.balancers:
-        if balancer.uptime_s is not None:
-            age = timedelta(seconds=min(max(0, balancer.uptime_s), 2 * MAX_INCIDENT_AGE_S) + (balancer.age_s or 0.0))
-            starts.append((snapshot.at - age, balancer.name, "started or reloaded"))
+        if started_at := balancer.find_start_time(snapshot.at):
+            starts.append((started_at, balancer.name, "started or reloaded"))
     for at, name, verb in starts:
         if at - min(starts)[0] > CLUSTER_STARTUP_WINDOW:
             cause = Cause(code="started", text=f"{name} was {verb}", subjects=(name,))

@@ -1,6 +1,7 @@
 """Application servers, and the load balancers in front of them."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime, timedelta
 from functools import cached_property, lru_cache
 from operator import attrgetter, is_
 
@@ -368,6 +369,13 @@ class Balancer(Immutable, kw_only=True):
 
     def find_backend(self, backend: str) -> Backend | None:
         return next((pool for pool in self.pools if pool.name == backend), None)
+
+    def find_start_time(self, now: datetime) -> datetime | None:
+        """It lies between 1970 and now, because a damaged answer can have any uptime."""
+        if self.uptime_s is None:
+            return None
+        uptime_s = min(max(0, self.uptime_s), now.timestamp())
+        return now - timedelta(seconds=uptime_s + (self.age_s or 0.0))
 
 
 _IGNORED_FIELDS = {"server", "address", "host_name", "position", "options", "sessions", "queue"}
