@@ -94,18 +94,17 @@ def does_service_survive(snapshot: Snapshot, lost_nodes: Set[str]) -> bool:
 
 
 def count_servers_after_move(snapshot: Snapshot, lost_nodes: Set[str], holders: Set[str]) -> dict[BackendKey, int]:
-    """A standby has no traffic, so the errors that a server gives one of these holders count there too."""
+    """How many servers would still serve in each known backend.
+
+    A standby has no traffic, so the errors that a server gives one of these holders count there too.
+    """
     groups = group_by_state(snapshot.app_servers)
     failing = (
         group for group in groups if any(e.balancer in holders and e.fault is Fault.ERRORS for e in group[0].entries)
     )
-    return _count_servers_left(snapshot, lost_nodes | {server.name for group in failing for server in group})
-
-
-def _count_servers_left(snapshot: Snapshot, lost_nodes: Set[str]) -> dict[BackendKey, int]:
-    """How many servers would still serve in each known backend."""
+    unusable_nodes = lost_nodes | {server.name for group in failing for server in group}
     left = dict(count_serving_by_backend(snapshot))
-    for server in filter(None, map(snapshot.find_app_server, lost_nodes)):
+    for server in filter(None, map(snapshot.find_app_server, unusable_nodes)):
         for entry in server.known_pool_entries:
             if (entry.balancer, entry.backend) in left and is_serving(server, entry):
                 left[entry.balancer, entry.backend] -= 1
