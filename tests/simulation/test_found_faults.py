@@ -685,6 +685,16 @@ CASES = {
         ],
         "Now: resume, roll back or close the unfinished run on app1",
     ),
+    "broken TLS beside a stopped standby": (
+        Site(),
+        [Fault("harmful file", "lb1", duration_s=10), Act("reload", "lb1"), Act("stop", "lb2"), FollowCard()],
+        "Now: correct the certificate or the TLS settings on lb1, then reload lb1",
+    ),
+    "broken TLS beside a stopped server": (
+        Site(balancer_count=1),
+        [Fault("harmful file", "lb1", duration_s=10), Act("reload", "lb1"), Act("stop", "app3"), FollowCard()],
+        "Now: correct the certificate or the TLS settings on lb1, then reload lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -9,8 +9,10 @@ the others on that node. Any other cause is in a layer on which its consequence 
 4. The same finding on two backends is one problem.
 5. A critical finding explains what depends on it.
 6. A warning explains nothing in its own layer, and no backend in which an operator has taken out a server.
-7. A warning on servers explains a failing probe only if it counts failed requests, or the server has just gone down.
-8. A warning explains a critical finding only if it is certain, and both began together.
+7. A warning on servers explains a failing probe only if it counts failed requests, or if the server has gone down
+   at the same time and may have got the probe.
+8. A warning explains a critical finding only if it is certain, and both began together. One on a load balancer
+   does so only if the failing address may lead there.
 
 Example: db1, the Primary, is locked for a backup, and two seconds later app1 fails its health check. The lock explains
 that by rule 5. It does not explain app3, which has been down for an hour (rule 1), so two problems are shown.
@@ -19,6 +21,7 @@ that by rule 5. It does not explain app3, which has been down for an hour (rule 
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
+from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.findings.app import has_exited
@@ -41,7 +44,8 @@ from console.cluster.findings.finding import (
 from console.cluster.findings.history import ELECTION_CODE, FindingHistory
 from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.findings.writes import QUEUE_CODE
-from console.cluster.snapshot import Admin, Finding, Severity, Snapshot
+from console.cluster.service.requests import has_failing_client_probe
+from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
 from console.values.duration import format_rounded_duration
 
 DOCS_SECTION_TITLE = "Requests"
@@ -186,11 +190,15 @@ def _does_warning_explain(cause: Finding, finding: Finding, snapshot: Snapshot, 
     if cause.code == "failover-unavailable" and any(shared.holders for shared in list_virtual_addresses(snapshot)):
         return False  # no client depends on that host
     if get_layer(finding) is Layer.ADDRESS and get_layer(cause) is not Layer.BALANCER:
-        has_just_failed = cause.code == "server-down" and _is_certain_and_simultaneous(
-            cause, finding, snapshot, history
-        )
-        return has_just_failed or _counts_failed_requests(cause)
-    return finding.severity is not Severity.CRITICAL or _is_certain_and_simultaneous(cause, finding, snapshot, history)
+        if cause.code == "server-down" and _may_have_got_probe(cause, snapshot, history):
+            return _is_certain_and_simultaneous(cause, finding, snapshot, history)
+        return _counts_failed_requests(cause)
+    if finding.severity is not Severity.CRITICAL:
+        return True
+    is_on_balancer = get_layer(cause) is Layer.BALANCER and snapshot.find_balancer(cause.subject)
+    if is_on_balancer and not has_failing_client_probe(cause.subject, snapshot):
+        return False
+    return _is_certain_and_simultaneous(cause, finding, snapshot, history)
 
 
 def _began_too_late(cause: Finding, finding: Finding, snapshot: Snapshot, history: FindingHistory) -> bool:
@@ -216,6 +224,16 @@ def _is_same_on_other_backend(cause: Finding, finding: Finding) -> bool:
 def _lacks_server_taken_out(finding: Finding, snapshot: Snapshot) -> bool:
     """Rule 6. A server that is out of service is a second cause, and the quicker repair."""
     return get_layer(finding) is Layer.POOL and any(s.admin_states - {Admin.READY} for s in snapshot.app_servers)
+
+
+def _may_have_got_probe(server_down: Finding, snapshot: Snapshot, history: FindingHistory) -> bool:
+    """Rule 7. A failure that lasts after the load balancers have taken the server out has another cause."""
+    server = snapshot.find_app_server(server_down.subject)
+    if server is None or snapshot.at - history.get_onset(server_down, snapshot.at) <= MAX_CAUSE_DETECTION_DELAY:
+        return True
+    active = [balancer for balancer in snapshot.balancers if has_clients(snapshot, balancer) is not False]
+    is_any_unread = not active or any(balancer.health is Health.UNKNOWN for balancer in active)
+    return is_any_unread or any(entry.serving for entry in server.entries)
 
 
 def _counts_failed_requests(cause: Finding) -> bool:

@@ -440,13 +440,21 @@ def list_failing_client_probes(snapshot: Snapshot) -> list[Probe]:
 
 
 def has_failing_client_probe(balancer: str, snapshot: Snapshot) -> bool:
-    """Whether an address fails that may lead to this load balancer. An error page comes from the holder."""
+    """Whether an address fails that may lead to this load balancer.
+
+    If another one holds its virtual addresses, a wrong answer comes from that one. So does every failure while that
+    one accepts no clients. Otherwise, the site's name may lead to the own address of this one.
+    """
     found = snapshot.find_balancer(balancer)
-    has_other_holder = found is not None and bool(list_other_holders(snapshot, found))
-    return any(
-        probe.balancer == balancer or not (probe.balancer or (has_other_holder and probe.failure is ProbeFailure.ERROR))
-        for probe in list_failing_client_probes(snapshot)
-    )
+    holders = list_other_holders(snapshot, found) if found else set()
+    is_holder_closed = any(other.name in holders and not other.accepts_clients for other in snapshot.balancers)
+
+    def may_lead_here(probe: Probe) -> bool:
+        if probe.balancer:
+            return probe.balancer == balancer
+        return not (is_holder_closed or (holders and probe.has_wrong_answer))
+
+    return any(map(may_lead_here, list_failing_client_probes(snapshot)))
 
 
 def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:

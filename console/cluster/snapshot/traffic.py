@@ -136,6 +136,13 @@ class Probe(Immutable, kw_only=True):
     """Of its latest failure."""
 
     @property
+    def has_wrong_answer(self) -> bool:
+        """A running program has taken the connection, and failed its TLS or its request."""
+        if self.failure is ProbeFailure.UNREACHED:
+            return classify(self.reason).code is ReasonCode.TLS
+        return self.failure is not None
+
+    @property
     def has_definite_failure(self) -> bool:
         """Something has rejected it, or answered wrongly. A busy console can cause a timeout, but not this."""
         if self.failure is ProbeFailure.UNREACHED:

@@ -20,14 +20,17 @@ from console.cluster.snapshot import (
     Probe,
     ProbeFailure,
     Route,
+    ServiceState,
     Severity,
     Snapshot,
     SuccessState,
     Traffic,
 )
+from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.topology import list_failure_domains
 from console.cluster.verdict.verdict import assess_cluster
+from console.values.reason import Reason, ReasonCode
 from tests.cluster.pictures import (
     AT,
     calm,
@@ -274,3 +277,23 @@ def test_a_starved_console_is_not_blamed_for_what_the_load_balancers_see_too() -
     silent = with_console(with_server(calm(), "app3", health=Health.UNKNOWN), is_cpu_starved=True)
     assert assess_cluster(silent).condition == "UNKNOWN"
     assert assess_cluster(with_pools(silent, "app3", check=Health.DOWN)).condition == "DEGRADED"
+
+
+@pytest.mark.parametrize(
+    ("probe", "is_holder_closed", "first_code"),
+    [
+        (replace(SILENT, failure=ProbeFailure.ERROR), False, "address-failing"),
+        (replace(SILENT, reason=Reason("handshake failure", ReasonCode.TLS)), False, "address-failing"),
+        (replace(SILENT, failure=ProbeFailure.EXPIRED), False, "frontend-certificate-expired"),
+        (SILENT, True, "frontend-closed"),
+        (SILENT, False, "balancer-down"),
+    ],
+)
+def test_a_standby_is_not_blamed_for_the_holder(probe: Probe, is_holder_closed: bool, first_code: str) -> None:
+    addresses = ("192.0.2.100",)
+    standby = FailoverStatus(node="lb2", state=ServiceState.RUNNING, addresses=addresses)
+    snapshot = with_frontend(idle(), "lb1", closed=is_holder_closed)
+    snapshot = with_balancer(snapshot, "lb1", failover=replace(standby, node="lb1", held_addresses=addresses))
+    snapshot = with_balancer(snapshot, "lb2", failover=standby, health=Health.DOWN)
+    findings = with_probes(snapshot, probe).findings
+    assert [f.code for f in findings if f.severity is Severity.CRITICAL and not f.cause] == [first_code]
