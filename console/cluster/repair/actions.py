@@ -33,7 +33,7 @@ from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
-from console.cluster.repair.detours import list_detours, list_servers_to_add
+from console.cluster.repair.detours import list_detours, list_servers_to_add, list_standbys_to_start
 from console.cluster.repair.measured_causes import find_outside_cause, find_wrong_listener, lacks_workers
 from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
@@ -64,6 +64,7 @@ def list_actions(
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
     candidates += (addition for fault in faults for addition in list_servers_to_add(fault, snapshot))
+    candidates += list_standbys_to_start(finding, suspects, snapshot)
     if _has_restart_helped(suspects, snapshot, attempts):  # it takes the server out too, so no drain is needed
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone

@@ -9,6 +9,7 @@ from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, La
 from console.cluster.findings.history import ELECTION_CODE
 from console.cluster.findings.steps import UNREPAIRED_CODE
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
+from console.cluster.repair.corrections import get_evidence
 from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
 
@@ -68,6 +69,25 @@ def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]
             if server.name in unrepaired and server.health is Health.UP:
                 candidates.append(Candidate("ready", server.name, Need.OPTIONAL))
     return candidates[:MAX_PLANNED_NODES]
+
+
+def list_standbys_to_start(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
+    """Clients fail on a running holder, and its address cannot move because the standby is down.
+
+    They come after the repairs, because the address may need a second step to move. For the same reason, there are
+    none if the holder has newer files: somebody has probably corrected it, so that only its reload is missing.
+    """
+    holder = snapshot.find_balancer(suspects[0]) if len(suspects) == 1 else None
+    if holder is None or holder.health is not Health.UP or finding.severity is not Severity.CRITICAL:
+        return
+    if holder.name in get_evidence(finding, snapshot).outdated_nodes:
+        return
+    down = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.DOWN}
+    outlook = f"move-address {holder.name}, if it keeps the address"
+    for shared in list_virtual_addresses(snapshot, holder.name):
+        if shared.holders == [holder.name] and not shared.list_candidates(without=holder.name):
+            for name in (host.node for host in shared.hosts if host.node in down):
+                yield Candidate("start", name, Need.OPTIONAL, outlook=outlook)
 
 
 def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:

@@ -16,6 +16,11 @@ def _identify(machine: Machine) -> str:
     return f"{machine.name} {machine.boot_count}"
 
 
+def _make_change_clue(source: str, subject: str, participle: str, age_s: float) -> api.Clue:
+    at = datetime.now(UTC) - timedelta(seconds=age_s)
+    return api.Clue(kind=api.ClueKind.CHANGE, source=source, subject=subject, text=f"{subject} was {participle}", at=at)
+
+
 class Shells(SimulatedPort, MemoryShells):
     async def read_machine(self, host: str, names: Collection[str], *, with_containers: bool = False) -> api.Machine:
         machine = self.truth.find_machine(host)
@@ -36,13 +41,17 @@ class HostFacts(SimulatedPort, MemoryHostFacts):
         return replace(await super().look(node, shell), boot_id=identity, instance_id=identity)
 
     async def read_clues(self, node: str, period_s: float, paths: Sequence[str] = ()) -> list[api.Clue]:
-        """Only the last start; the programs write no logs."""
+        """Only the last start, and the last change of a load balancer's file; the programs write no logs."""
         process = self.truth.nodes[node].process
-        if not await reach_host(self.truth.nodes[node]) or not process.is_running or process.uptime_s > period_s:
+        if not await reach_host(self.truth.nodes[node]):
             return []
-        at = datetime.now(UTC) - timedelta(seconds=process.uptime_s)
-        text = f"{process.unit} was started"
-        return [api.Clue(kind=api.ClueKind.CHANGE, source="systemd", subject=process.unit, text=text, at=at)]
+        clues = []
+        if process.is_running and process.uptime_s <= period_s:
+            clues.append(_make_change_clue("systemd", process.unit, "started", process.uptime_s))
+        file_age_s = self.truth.now_s - process.file_changed_s
+        if node in self.truth.balancers and file_age_s <= period_s:
+            clues.append(replace(_make_change_clue("files", "/etc/site.cfg", "changed", file_age_s), change="files"))
+        return clues
 
 
 class Service(SimulatedPort, MemoryService):

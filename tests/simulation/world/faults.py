@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 from tests.simulation.world.machines import Node
 from tests.simulation.world.site import Role
@@ -61,6 +62,11 @@ def _damage_data(world: World, node: Node) -> None:
     node.process.stop()
 
 
+def _write_file(world: World, node: Node, *, is_harmful: bool) -> None:
+    node.process.has_harmful_file = is_harmful
+    node.process.file_changed_s = world.now_s
+
+
 def _send_faulty_requests(world: World, node: Node) -> None:
     for _ in range(4 if world.accepts_clients(world.front) else 0):
         world.send_request(world.front, "app", is_faulty=True)
@@ -105,7 +111,13 @@ FAULT_KINDS = {
     ),
     "sudo": _define_flag("sudo refuses on the machine of {}", ALL_ROLES, _get_machine, "refuses_sudo"),
     "broken file": _define_flag("{} gets a file that it cannot load", ALL_ROLES, _get_process, "has_broken_file"),
-    "harmful file": _define_flag("{} gets a file that breaks TLS", ("balancer",), _get_process, "has_harmful_file"),
+    "harmful file": FaultKind(
+        "{} gets a file that breaks TLS",
+        ("balancer",),
+        begin=partial(_write_file, is_harmful=True),
+        is_present=lambda world, node: node.process.has_harmful_file,
+        end=partial(_write_file, is_harmful=False),
+    ),
     "errors": _define_flag("{} fails its requests", ("app",), lambda world, node: node, "fails_requests"),
     "cache": _define_flag("all servers fail their requests", ("app",), lambda world, node: world, "is_cache_down"),
     "backup lock": _define_flag(

@@ -1,6 +1,7 @@
 """Machines, the processes on them, and the roles that these play."""
 
 from dataclasses import dataclass
+from math import inf
 from typing import Literal
 
 from tests.simulation.world.site import Role
@@ -47,6 +48,8 @@ class Process:
     has_harmful_file: bool = False
     """Its own test accepts the file, but clients cannot connect once it is loaded."""
     has_loaded_harmful_file: bool = False
+    file_changed_s: float = -inf
+    """When that file was last written or corrected."""
     has_damaged_data: bool = False
     has_failed_last_start: bool = False
     certificate_number: int = 0
