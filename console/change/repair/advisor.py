@@ -25,6 +25,7 @@ from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts
 from console.cluster.repair.order import add_repairs
 from console.cluster.snapshot import Balancer, Health, Member, Snapshot
 from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.inspection import HostTest
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.snapshot.repair import Repair
 from console.cluster.verdict.next_step import list_faults
@@ -88,6 +89,7 @@ class RepairAdvisor:
         """By subject, since the cluster was last healthy: a finding that comes and goes is new only once."""
         self._read_nodes: set[str] = set()
         self._exited_nodes: set[str] = set()
+        self._silent_hosts: set[str] = set()
         self._unhealthy_at: dict[str, datetime] = {}
         """By server or member."""
         self._hung_servers: set[str] = set()
@@ -188,12 +190,15 @@ class RepairAdvisor:
     def _request_reads(self, searches: list[RepairSearch], snapshot: Snapshot, age_s: float) -> None:
         """Services are read rarely, so that of each target is read once for these faults.
 
-        It is read again when its port begins or ceases to refuse connections: its program or its host has changed.
+        It is read again when its port begins or ceases to refuse connections, or its host to answer the checks: its
+        program or its host has changed.
         """
         poller = self._monitor.poller
         exited = _list_exited_nodes(snapshot)
-        self._read_nodes -= exited ^ self._exited_nodes
+        silent = _list_silent_hosts(snapshot)
+        self._read_nodes -= (exited ^ self._exited_nodes) | (silent ^ self._silent_hosts)
         self._exited_nodes = exited
+        self._silent_hosts = silent
         interval_s = min(MAX_INSPECTION_INTERVAL_S, max(MIN_INSPECTION_INTERVAL_S, age_s / INSPECTIONS_PER_AGE))
         for question in _collect_questions(searches):
             is_answered = snapshot.get_inspection(question).age_s is not None
@@ -274,6 +279,11 @@ def _list_exited_nodes(snapshot: Snapshot) -> set[str]:
     others: tuple[Balancer | Member, ...] = (*snapshot.balancers, *snapshot.replica_set.members)
     refusing = {node.name for node in others if classify(node.reason).code is ReasonCode.CONNECTION_REFUSED}
     return refusing | {server.name for server in snapshot.app_servers if has_exited(server)}
+
+
+def _list_silent_hosts(snapshot: Snapshot) -> set[str]:
+    tests = (answer for answer in snapshot.inspections if answer.request.host_test is HostTest.MACHINE)
+    return {test.request.member for test in tests if test.verification and test.verification.is_unanswered}
 
 
 def _collect_questions(searches: list[RepairSearch]) -> set[Question]:
