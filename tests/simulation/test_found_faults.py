@@ -695,6 +695,54 @@ CASES = {
         [Fault("harmful file", "lb1", duration_s=10), Act("reload", "lb1"), Act("stop", "app3"), FollowCard()],
         "Now: correct the certificate or the TLS settings on lb1, then reload lb1",
     ),
+    "broken TLS while the preferred load balancer is stopped": (
+        Site(),
+        [Act("stop", "lb1"), Fault("harmful file", "lb2"), Act("reload", "lb2"), FollowCard()],
+        "Now: start lb1",
+    ),
+    "broken TLS after a crash of the standby": (
+        Site(),
+        [Fault("crash", "lb2"), Fault("harmful file", "lb1"), Wait(6), Act("reload", "lb1"), FollowCard(2)],
+        "done: Move the virtual address away from lb1",
+    ),
+    "broken TLS while a needed member recovers": (
+        Site(),
+        [
+            Act("remove-member", "db2"),
+            Fault("harmful file", "lb1"),
+            Fault("slow start", "db3"),
+            Wait(1),
+            Act("reload", "lb1"),
+            FollowCard(),
+        ],
+        "Now: move-address lb1",
+    ),
+    "one server can end the outages of two backends": (
+        Site(admin_servers=("app1",), requests_per_s=0.5),
+        [Act("stop", "app2"), Fault("hang", "app1"), Wait(12), Fault("errors", "app3"), Wait(6), FollowCard()],
+        "Now: restart app1",
+    ),
+    "a preferred member starts beside a Primary that cannot be read": (
+        Site(members="preferred"),
+        [Fault("crash", "db1"), Wait(15), Fault("console link", "db2"), Wait(12), Act("start", "db1")],
+        "done: Start db1",
+    ),
+    "the host of a hanging server stops answering": (
+        Site(requests_per_s=0.0, has_probe=False),
+        [Fault("hang", "app2"), Wait(10), Fault("console link", "app2"), FollowCard()],
+        "Now: find and correct the fault on app2",
+    ),
+    "a load balancer starts beside an unread holder that serves some requests": (
+        Site(requests_per_s=0.0),
+        [
+            Act("move-address", "lb1"),
+            Fault("console link", "lb2"),
+            Fault("errors", "app3"),
+            Wait(20),
+            Act("start", "lb1"),
+        ],
+        "run start lb1: DEGRADED",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -19,7 +19,7 @@ from console.cluster.fault_tolerance.virtual_addresses import (
     find_failover_status,
     list_virtual_addresses,
 )
-from console.cluster.snapshot import Balancer, Health, Snapshot
+from console.cluster.snapshot import Balancer, Health, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names
 from console.values.freshness import describe_age, is_fresh, is_not_read_yet
@@ -128,10 +128,10 @@ def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
 
 
 def may_peer_serve(snapshot: Snapshot, standby: str) -> bool:
-    """Whether another host serves its addresses. One that cannot be read may do so, unless requests fail."""
+    """Whether another host serves its addresses. One that cannot be read may do so, unless all requests fail."""
     hosts = (host for shared in list_virtual_addresses(snapshot, standby) for host in shared.hosts)
-    is_site_failing = snapshot.availability.requests.is_failing
-    holders = (host for host in hosts if host.held_addresses or not (host.is_known or is_site_failing))
+    is_site_down = snapshot.availability.requests.result is SuccessState.NO
+    holders = (host for host in hosts if host.held_addresses or not (host.is_known or is_site_down))
     return any(
         find_balancer(snapshot, host.node).health is not Health.DOWN and not find_client_fault(snapshot, host)
         for host in holders

@@ -15,7 +15,8 @@ from console.change.model.action import Parameter, ParameterValue
 from console.change.model.plan import Plan
 from console.cluster.fault_tolerance.candidates import find_preferred_member, list_electable_members
 from console.cluster.fault_tolerance.simulation import replace_member
-from console.cluster.snapshot import Member, ReplicaSet, Snapshot
+from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
+from console.cluster.text import join_names
 
 PlanDrafter = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
 
@@ -93,10 +94,15 @@ def _add_priority_step(plan: Plan, snapshot: Snapshot, member: Member, priority:
 
 
 def announce_takeover(snapshot: Snapshot, member: Member, event: str) -> Iterator[str]:
-    """For each plan after which this member can be elected again."""
-    primary = snapshot.replica_set.primary
-    if primary and member.priority > primary.priority:
-        reason = f"{member.name} has a higher priority than {primary.name}"
+    """For each plan after which this member can be elected again.
+
+    If no Primary is known, any member that this console cannot read may be the Primary.
+    """
+    replica_set = snapshot.replica_set
+    unread = [other for other in replica_set.members if other.configured and other.health is Health.UNKNOWN]
+    possible_primaries = [replica_set.primary] if replica_set.primary else unread
+    if outranked := [other.name for other in possible_primaries if 0 < other.priority < member.priority]:
+        reason = f"{member.name} has a higher priority than {join_names(outranked)}"
         yield f"{reason}: it becomes Primary by an election after {event}."
 
 
