@@ -50,7 +50,7 @@ jobs:
       - run: chown -R root:root .  # git refuses a checkout of another user
       - run: .ci/run packages programs ${{ matrix.parts }}
         env:
-          THOROUGH: all  # these parts have several machines here
+          THOROUGH: all  # no sample is needed, because the parts are divided among five machines
 
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
