@@ -17,7 +17,7 @@ from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.persist import make_write_step
 from console.change.model.action import Action, ParameterValue
 from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.balancer_clients import has_clients
+from console.cluster.fault_tolerance.balancer_clients import list_other_holders, may_get_clients
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
@@ -65,11 +65,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _advise_standby_first(snapshot: Snapshot, name: str) -> Iterator[str]:
-    """Some faults show only after a reload. On a standby, they reach no client."""
+    """Some faults show only after a reload. On a standby, they reach no client as long as the holder is up."""
     held = (shared for shared in list_virtual_addresses(snapshot, name) if name in shared.holders)
     if standbys := {host.node for shared in held for host in shared.list_candidates(name) if not host.held_addresses}:
         yield f"{name} has the clients. Try each change on the standby first: `reload {min(standbys)}`."
-    elif has_clients(snapshot, find_balancer(snapshot, name)) is not False:
+    elif may_get_clients(snapshot, name) and not list_other_holders(snapshot, find_balancer(snapshot, name)):
         yield f"{name} may have clients. A fault that its test misses reaches them at once."
 
 
