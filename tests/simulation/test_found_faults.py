@@ -743,6 +743,16 @@ CASES = {
         ],
         "run start lb1: DEGRADED",
     ),
+    "a reload of the standby just before it takes over": (
+        Site(has_probe=False),
+        [Fault("harmful file", "lb2"), Fault("crash", "lb1"), Wait(1), Act("reload", "lb2")],
+        "run reload lb2",
+    ),
+    "all servers fail, and one machine cannot be read": (
+        Site(shares_machines=True),
+        [Fault("cache", "app1"), Wait(12), Fault("console link", "db2"), FollowCard()],
+        "Now: find and correct the common fault",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

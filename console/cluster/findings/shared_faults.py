@@ -111,7 +111,15 @@ def _list_servers_by_backend(snapshot: Snapshot) -> dict[str, set[str]]:
     unhealthy = (server for server in snapshot.app_servers if server.health is not Health.UP)
     exited = {server.name for server in unhealthy if has_exited(server) or is_host_silent(server.name, snapshot)}
     held = {server.name for server in snapshot.app_servers if _has_fault_only_out_of_service(server)}
-    return {backend: names - exited - held for backend, names in servers.items()}
+    standbys = {balancer.name for balancer in snapshot.balancers if is_standby(snapshot, balancer)}
+    unused = {server.name for server in snapshot.app_servers if _is_out_for_clients(server, standbys)}
+    return {backend: names - exited - held - unused for backend, names in servers.items()}
+
+
+def _is_out_for_clients(server: AppServer, standbys: set[str]) -> bool:
+    """It may still be ready on a standby, which sends it nobody."""
+    states = {entry.admin for entry in server.known_pool_entries if entry.balancer not in standbys}
+    return bool(states) and Admin.READY not in states
 
 
 def _has_fault_only_out_of_service(server: AppServer) -> bool:

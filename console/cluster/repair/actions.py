@@ -110,7 +110,8 @@ def _list_repairs(
             remark = " if its data is damaged; otherwise correct the error there, and start it"
             yield Candidate("resync", name, Need.OPTIONAL, remark=remark)
     elif roles := list_silent_roles(name, snapshot):
-        servers = filter(None, map(snapshot.find_app_server, roles))
+        does_any_serve = any(server.is_serving for server in snapshot.app_servers)
+        servers = filter(None, map(snapshot.find_app_server, roles if does_any_serve else ()))
         yield from (_make_detour("maint", server.name) for server in servers if _gets_clients_while_unhealthy(server))
         yield Candidate("restart", name, Need.POSSIBLE, needs_correction=True)
     elif server := snapshot.find_app_server(name):
