@@ -753,6 +753,17 @@ CASES = {
         [Fault("cache", "app1"), Wait(12), Fault("console link", "db2"), FollowCard()],
         "Now: find and correct the common fault",
     ),
+    "a removed server is stopped while the last one hangs since an election": (
+        Site(shares_machines=True),
+        [
+            Act("stop", "app2"),
+            Act("remove-server", "app2"),
+            Fault("hang", "app3"),
+            Fault("dead machine", "app1"),
+            FollowCard(),
+        ],
+        "Now: restart app3",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -35,7 +35,14 @@ def list_suspects(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
         return refusing
     if layer is Layer.BALANCER or (is_unanswered and not snapshot.availability.requests.is_waiting):
         return balancers
-    return tuple(server.name for server in snapshot.app_servers)
+    return _list_servers_in_backends(snapshot)
+
+
+def _list_servers_in_backends(snapshot: Snapshot) -> tuple[str, ...]:
+    """The repair of any other server would not reach clients."""
+    active = _list_active_balancers(snapshot)
+    used = [server for server in snapshot.app_servers if any(entry.balancer in active for entry in server.entries)]
+    return tuple(server.name for server in used or snapshot.app_servers)
 
 
 def _refuses_by_itself(name: str, snapshot: Snapshot) -> bool:
