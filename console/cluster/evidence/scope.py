@@ -8,7 +8,7 @@ from itertools import islice
 
 from console.cluster.fault_tolerance.balancer_clients import is_standby
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
-from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Snapshot
+from console.cluster.snapshot import AppServer, Balancer, Finding, Health, ProbeFailure, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 from console.values.immutable import Immutable
 
@@ -98,9 +98,15 @@ def _choose_for_site(finding: Finding, snapshot: Snapshot) -> Scope:
     balancers = (named or _list_balancers_active_first(snapshot))[:MAX_PEERS]
     return Scope(
         affected=tuple(dict.fromkeys((*sorted(_take_sample(servers)), *balancers))),
-        below=_take_sample(_list_important_members(snapshot)),
+        below=() if _is_connection_rejected(finding, snapshot) else _take_sample(_list_important_members(snapshot)),
         unasked_count=len(servers[MAX_NODES_PER_TIER:]),
     )
+
+
+def _is_connection_rejected(finding: Finding, snapshot: Snapshot) -> bool:
+    """The probe has sent no request, so nothing in the database explains its failure."""
+    probes = (probe for probe in snapshot.probes if probe.name == finding.subject)
+    return any(probe.has_definite_failure and probe.failure is not ProbeFailure.ERROR for probe in probes)
 
 
 def _rank_server(server: AppServer) -> bool:
