@@ -7,8 +7,9 @@ Invariant: a loss is survived only if requests and writes would succeed again wi
 3. The other members must elect a Primary, and acknowledge writes.
 4. The other servers must reach that Primary (database_takeover.py).
 5. The result is unknown if a tier does not work now, or if it depends on a node that cannot be read.
-6. It is also unknown for a host that has never answered, if another such host may be the same machine, or if it
-   has one known role while other machines have several. In the latter case, a role that works may be on any machine.
+6. It is also unknown for a host that has never answered, if another such host may be the same machine.
+7. Where machines have several roles, such a host may have further ones, and so may a node that the cluster file lacks.
+   The result is then unknown for it, and while it works, for every machine that it may be on.
 
 Example: pw1 has the address and the Primary. keepalived on pw2 reports a fault, so the site would be down by rule 1.
 """
@@ -74,10 +75,8 @@ def predict_failures(snapshot: Snapshot) -> list[FailurePrediction]:
         inside = [machine for machine in machines if machine.main_node.domain == domain]
         if len(inside) > 1:
             predictions.append(_predict(snapshot, domain, "domain", [node for each in inside for node in each.nodes]))
-    listed = {node.name for node in snapshot.nodes}
-    tiers = snapshot.balancers, snapshot.replica_set.members, [s for s in snapshot.app_servers if s.entries]
-    unlisted = dict.fromkeys(part.name for tier in tiers for part in tier if part.name not in listed)
-    return predictions + [_predict(snapshot, name, "machine", [Node(name=name, address="")]) for name in unlisted]
+    unlisted = (Node(name=name, address="") for name in _list_unlisted_nodes(snapshot))
+    return predictions + [_predict(snapshot, node.name, "machine", [node]) for node in unlisted]
 
 
 def list_used_nodes(snapshot: Snapshot) -> tuple[Node, ...]:
@@ -95,22 +94,39 @@ def _predict(
 ) -> FailurePrediction:
     lost = {node.name for node in nodes}
     takeovers = (*_predict_requests(snapshot, lost), *_predict_writes(snapshot, lost))
-    if any(node.has_never_answered for node in nodes) and (others := _find_unreached_nodes(snapshot) - lost):
-        takeovers += (Takeover(None, f"{join_names(others)} may be on the same machine", UNKNOWN),)
-    elif len(nodes) == 1 and nodes[0].has_never_answered and list_shared_machines(snapshot.nodes):
-        takeovers += (Takeover(None, "its machine is not identified, and may have further roles", UNKNOWN),)
-    elif list_shared_machines(snapshot.nodes) and (others := _find_unreached_working_nodes(snapshot) - lost):
-        takeovers += (Takeover(None, f"{join_names(others)} may be on the same machine", UNKNOWN),)
+    if doubt := _describe_unidentified_machine(snapshot, lost):
+        takeovers += (Takeover(None, doubt, UNKNOWN),)
     return FailurePrediction(name=name, kind=kind, nodes=tuple(node.name for node in nodes), takeovers=takeovers)
+
+
+def _describe_unidentified_machine(snapshot: Snapshot, lost: Set[str]) -> str:
+    """Rules 6 and 7; empty if no further node can be lost with these."""
+    unreached = _find_unreached_nodes(snapshot)
+    if unreached & lost and unreached - lost:
+        return f"{join_names(unreached - lost)} may be on the same machine"
+    if not list_shared_machines(snapshot.nodes):
+        return ""
+    unidentified = unreached.union(_list_unlisted_nodes(snapshot))
+    if len(lost) == 1 and lost <= unidentified:
+        return "its machine is not identified, and may have further roles"
+    others = _find_unplaced_working_nodes(snapshot, unidentified - lost)
+    return f"{join_names(others)} may be on the same machine" if others else ""
+
+
+def _list_unlisted_nodes(snapshot: Snapshot) -> list[str]:
+    """Those that a load balancer or the replica set has, but the cluster file does not."""
+    listed = {node.name for node in snapshot.nodes}
+    tiers = snapshot.balancers, snapshot.replica_set.members, [s for s in snapshot.app_servers if s.entries]
+    return list(dict.fromkeys(part.name for tier in tiers for part in tier if part.name not in listed))
 
 
 def _find_unreached_nodes(snapshot: Snapshot) -> set[str]:
     return {node.name for node in list_used_nodes(snapshot) if node.has_never_answered}
 
 
-def _find_unreached_working_nodes(snapshot: Snapshot) -> set[str]:
+def _find_unplaced_working_nodes(snapshot: Snapshot, unidentified: Set[str]) -> set[str]:
     """Without those that the cluster file places on a shared machine."""
-    names = {name for name in _find_unreached_nodes(snapshot) if not find_shared_machine(snapshot.nodes, name)}
+    names = {name for name in unidentified if not find_shared_machine(snapshot.nodes, name)}
     parts = (snapshot.find_balancer(n) or snapshot.find_app_server(n) or snapshot.find_member(n) for n in names)
     return {part.name for part in parts if part and part.health is Health.UP}
 

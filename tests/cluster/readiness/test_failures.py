@@ -63,6 +63,11 @@ def test_hosts_that_have_never_answered_may_be_one_machine() -> None:
     assert list_exceptions(replace(SITE, nodes=nodes)) == dict.fromkeys(("app3", "db3", "pw1", "pw2"))
 
 
+def test_a_node_that_the_cluster_file_lacks_may_be_on_any_shared_machine() -> None:
+    nodes = tuple(node for node in SITE.nodes if node.name != "db3")
+    assert list_exceptions(replace(SITE, nodes=nodes)) == dict.fromkeys(("db3", "pw1", "pw2", "pw3"))
+
+
 def test_nothing_is_promised_without_a_virtual_address() -> None:
     assert list_exceptions(make_small_site()) == {"pw1": None, "pw2": None}
 
