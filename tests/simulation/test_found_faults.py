@@ -764,6 +764,22 @@ CASES = {
         ],
         "Now: restart app3",
     ),
+    "a load balancer gets a server back that the cluster file has lost": (
+        Site(shares_machines=True),
+        [
+            FollowRunbook("decommission", {"server": "app1", "member": "db2"}),
+            Fault("power cut", "app1"),
+            Wait(6),
+            ActCarelessly(),
+            FollowCard(2),
+        ],
+        "card: db2 is not in the replica set's configuration",
+    ),
+    "the standby serves only with a server that the holder keeps out": (
+        Site(server_count=2, shares_machines=True, preempts=False),
+        [Act("stop", "app1"), Fault("power cut", "db1"), FollowCard(), Fault("crash", "app2"), FollowCard()],
+        "run ready app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -40,6 +40,12 @@ def find_failing_servers(pool: Iterable[ServerEntry]) -> set[str]:
     return {server.name for server, entry in pool if entry.serving and find_fault(server, entry) is Fault.ERRORS}
 
 
+def is_reached_by_peer(server: AppServer, entry: PoolMember) -> bool:
+    """Another load balancer has it in service in this backend. Only then can a failed check blame this one."""
+    others = (other for other in server.known_pool_entries if other.balancer != entry.balancer)
+    return any(other.backend == entry.backend and other.serving for other in others)
+
+
 def list_standby_backups(snapshot: Snapshot, key: BackendKey, entries: Iterable[ServerEntry]) -> list[ServerEntry]:
     """The backups that get the clients of a backend when no regular server is usable: the first one, or all of them."""
     usable = [entry for entry in entries if entry[1].backup and entry[1].serving and entry[0].health is not Health.DOWN]

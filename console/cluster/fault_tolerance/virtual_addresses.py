@@ -2,7 +2,7 @@
 
 from math import inf
 
-from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend
+from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend, is_reached_by_peer
 from console.cluster.snapshot import Admin, Health, ProbeFailure, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.values.immutable import Immutable
@@ -139,9 +139,13 @@ def list_peers_of_cut_off_balancer(snapshot: Snapshot, name: str) -> list[str]:
     backends = [backend for balancer, backend in counts if balancer == name]
     if any(counts[name, backend] for backend in backends):
         return []
-    entries = (entry for backend in backends for _, entry in group_by_backend(snapshot)[name, backend])
-    checks = {e.check for e in entries if e.admin is Admin.READY and not (e.backup or e.unresolved or e.state_source)}
-    if checks != {Health.DOWN}:
+    ready = [
+        (server, entry)
+        for backend in backends
+        for server, entry in group_by_backend(snapshot)[name, backend]
+        if entry.admin is Admin.READY and not (entry.backup or entry.unresolved or entry.state_source)
+    ]
+    if {entry.check for _, entry in ready} != {Health.DOWN} or not any(is_reached_by_peer(*pair) for pair in ready):
         return []
     return [peer.name for peer in snapshot.balancers if all(counts.get((peer.name, backend)) for backend in backends)]
 

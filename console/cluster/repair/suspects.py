@@ -1,7 +1,7 @@
 """The nodes on which a fault has to be repaired."""
 
 from console.cluster.fault_tolerance.balancer_clients import is_standby
-from console.cluster.fault_tolerance.serving import group_by_backend
+from console.cluster.fault_tolerance.serving import group_by_backend, is_reached_by_peer
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.findings.shared_faults import MAX_LISTED_NAMES
@@ -111,10 +111,10 @@ def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
 def list_unreached_servers(snapshot: Snapshot, balancer: str) -> tuple[str, ...]:
     """The servers of a backend in which all fail the check of this load balancer, and pass that of another one."""
     for (name, backend), pool in group_by_backend(snapshot).items():
-        checks = {server.name: entry.check for server, entry in pool if entry.admin is Admin.READY}
-        do_all_fail = name == balancer and set(checks.values()) == {Health.DOWN}
+        ready = [(server, entry) for server, entry in pool if entry.admin is Admin.READY]
+        do_all_fail = name == balancer and {entry.check for _, entry in ready} == {Health.DOWN}
         if do_all_fail and find_working_balancer(f"{name}/{backend}", snapshot):
-            return tuple(checks)
+            return tuple(dict.fromkeys(server.name for server, entry in ready if is_reached_by_peer(server, entry)))
     return ()
 
 
