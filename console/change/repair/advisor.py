@@ -89,7 +89,7 @@ class RepairAdvisor:
         """By subject, since the cluster was last healthy: a finding that comes and goes is new only once."""
         self._read_nodes: set[str] = set()
         self._exited_nodes: set[str] = set()
-        self._silent_hosts: set[str] = set()
+        self._unanswered_hosts: set[str] = set()
         self._unhealthy_at: dict[str, datetime] = {}
         """By server or member."""
         self._hung_servers: set[str] = set()
@@ -195,10 +195,10 @@ class RepairAdvisor:
         """
         poller = self._monitor.poller
         exited = _list_exited_nodes(snapshot)
-        silent = _list_silent_hosts(snapshot)
-        self._read_nodes -= (exited ^ self._exited_nodes) | (silent ^ self._silent_hosts)
+        unanswered = _list_unanswered_hosts(snapshot)
+        self._read_nodes -= (exited ^ self._exited_nodes) | (unanswered ^ self._unanswered_hosts)
         self._exited_nodes = exited
-        self._silent_hosts = silent
+        self._unanswered_hosts = unanswered
         interval_s = min(MAX_INSPECTION_INTERVAL_S, max(MIN_INSPECTION_INTERVAL_S, age_s / INSPECTIONS_PER_AGE))
         for question in _collect_questions(searches):
             is_answered = snapshot.get_inspection(question).age_s is not None
@@ -281,7 +281,7 @@ def _list_exited_nodes(snapshot: Snapshot) -> set[str]:
     return refusing | {server.name for server in snapshot.app_servers if has_exited(server)}
 
 
-def _list_silent_hosts(snapshot: Snapshot) -> set[str]:
+def _list_unanswered_hosts(snapshot: Snapshot) -> set[str]:
     tests = (answer for answer in snapshot.inspections if answer.request.host_test is HostTest.MACHINE)
     return {test.request.member for test in tests if test.verification and test.verification.is_unanswered}
 

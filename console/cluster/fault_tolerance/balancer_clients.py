@@ -45,6 +45,10 @@ def is_standby(snapshot: Snapshot, balancer: Balancer) -> bool:
     return balancer.failover is not None and has_clients(snapshot, balancer) is False
 
 
+def list_standbys(snapshot: Snapshot) -> set[str]:
+    return {balancer.name for balancer in snapshot.balancers if is_standby(snapshot, balancer)}
+
+
 def list_other_holders(snapshot: Snapshot, balancer: Balancer) -> set[str]:
     """The load balancers of rule 3; empty unless they hold all its addresses."""
     addresses = [shared for shared in list_virtual_addresses(snapshot) if balancer.failover in shared.hosts]

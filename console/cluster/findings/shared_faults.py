@@ -7,7 +7,7 @@ it out, and fails again when it returns. In any one snapshot some server looks h
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 
-from console.cluster.fault_tolerance.balancer_clients import is_standby
+from console.cluster.fault_tolerance.balancer_clients import list_standbys
 from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.cause_graph import Explanation
@@ -111,7 +111,7 @@ def _list_servers_by_backend(snapshot: Snapshot) -> dict[str, set[str]]:
     unhealthy = (server for server in snapshot.app_servers if server.health is not Health.UP)
     exited = {server.name for server in unhealthy if has_exited(server) or is_host_silent(server.name, snapshot)}
     held = {server.name for server in snapshot.app_servers if _has_fault_only_out_of_service(server)}
-    standbys = {balancer.name for balancer in snapshot.balancers if is_standby(snapshot, balancer)}
+    standbys = list_standbys(snapshot)
     unused = {server.name for server in snapshot.app_servers if _is_out_for_clients(server, standbys)}
     return {backend: names - exited - held - unused for backend, names in servers.items()}
 
@@ -167,7 +167,7 @@ def _do_servers_pass_other_checks(names: set[str], snapshot: Snapshot) -> bool:
 
 def _choose_subject(backend: str, snapshot: Snapshot) -> str:
     """The backend on a load balancer that has clients, because the first findings were on that one."""
-    standbys = {b.name for b in snapshot.balancers if is_standby(snapshot, b)}
+    standbys = list_standbys(snapshot)
     balancers = (balancer for balancer, name in group_by_backend(snapshot) if name == backend)
     return f"{min(balancers, key=lambda name: (name in standbys, name))}/{backend}"
 

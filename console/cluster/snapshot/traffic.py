@@ -145,9 +145,8 @@ class Probe(Immutable, kw_only=True):
     @property
     def has_definite_failure(self) -> bool:
         """Something has rejected it, or answered wrongly. A busy console can cause a timeout, but not this."""
-        if self.failure is ProbeFailure.UNREACHED:
-            return classify(self.reason).code in (ReasonCode.TLS, ReasonCode.CONNECTION_REFUSED)
-        return self.failure is not None
+        is_refused = classify(self.reason).code is ReasonCode.CONNECTION_REFUSED
+        return self.has_wrong_answer or (self.failure is ProbeFailure.UNREACHED and is_refused)
 
     @property
     def is_answered_as_usual(self) -> bool:
