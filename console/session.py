@@ -416,7 +416,8 @@ class Session(Monitor):
 
     def load_interrupted_plan(self, run: str) -> Plan:
         """The stored plan of an interrupted run. Raises PlanError or JournalError."""
-        plan = interrupted.load_stored_plan(interrupted.find_interrupted_run(self._make_live_cluster().journal, run))
+        cluster = self._make_live_cluster()
+        plan = interrupted.load_stored_plan(interrupted.find_interrupted_run(cluster.journal, run), cluster)
         return drop_down_balancers_from_plan(plan, self.snapshot, self.plugins)
 
     async def reconcile(self, run: str) -> tuple[StepObservation, ...]:

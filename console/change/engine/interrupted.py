@@ -6,6 +6,7 @@ from functools import partial
 
 from msgspec.structs import replace
 
+from console.change.actions.balancers.returned_servers import keep_servers_in_service, restores_pools
 from console.change.actions.nodes.checks import list_step_inspections
 from console.change.actions.pools.down_balancers import drop_down_balancers_from_plan
 from console.change.engine.cluster_lock import ClusterLock
@@ -24,6 +25,7 @@ from console.change.engine.reconcile import (
 from console.change.engine.recovery_plan import judge_recovery, list_rollback_steps
 from console.change.engine.run import Run, RunRefused
 from console.change.journal import Journal, RunState, events, find_run
+from console.change.journal.past_changes import MAX_RECORDS
 from console.change.journal.record import format_user_at_host
 from console.change.model.events import EventKind
 from console.change.model.plan import Plan, PlanError, describe_blocking_checks
@@ -53,14 +55,28 @@ def find_interrupted_run(journal: Journal, run: str) -> RunState:
     return state
 
 
-def load_stored_plan(state: RunState) -> Plan:
-    """The plan as it was confirmed. Raises PlanError if the journal does not have all of it."""
+def load_stored_plan(state: RunState, cluster: LiveCluster) -> Plan:
+    """The plan as it was confirmed, apart from the servers that have returned since.
+
+    Raises JournalError, or PlanError if the journal does not have all of it.
+    """
     try:
-        return decode_plan(state.stored_plan)
+        plan = decode_plan(state.stored_plan)
     except PlanDecodeError as problem:
         raise PlanError(
             f"{problem}. Check {state.target}, then run `watchkeeper journal close {state.run_id}`"
         ) from None
+    if not restores_pools(plan):
+        return plan
+    returned = _list_returned_nodes(state, cluster.journal)
+    return keep_servers_in_service(plan, returned, cluster.poller.snapshot(), cluster.plugins)
+
+
+def _list_returned_nodes(state: RunState, journal: Journal) -> set[str]:
+    """Those whose hold another run has ended since this one began."""
+    later = (record for record in journal.read_newest(MAX_RECORDS) if record.seq > state.records[0].seq)
+    others = (record for record in later if record.may_belong_to(state.cluster) and record.run_id != state.run_id)
+    return {record.target for record in others if record.target and isinstance(record.event, events.HoldEnded)}
 
 
 async def read_for_proofs(poller: Poller, plan: Plan, *further: Question | None) -> Snapshot:
@@ -91,7 +107,7 @@ async def reconcile_run(
 ) -> tuple[StepObservation, ...]:
     """Check on fresh data which started steps of a run are in effect. Raises PlanError or JournalError."""
     state = find_interrupted_run(cluster.journal, run)
-    plan = load_stored_plan(state)
+    plan = load_stored_plan(state, cluster)
     began_s = time.monotonic()
     snapshot = await read(cluster.poller, plan)
     plan = drop_down_balancers_from_plan(plan, snapshot, cluster.plugins)
@@ -149,7 +165,7 @@ async def prepare_recovery(run: Run, cluster: LiveCluster, lock: ClusterLock, *,
 
 def _check_skipped(run: Run, state: RunState, cluster: LiveCluster) -> bool:
     """Whether the run skips more load balancers than at first. Raises RunRefused unless exactly these are down now."""
-    stored = load_stored_plan(state)
+    stored = load_stored_plan(state, cluster)
     current = drop_down_balancers_from_plan(stored, cluster.poller.snapshot(), cluster.plugins)
     if current.hash != run.plan.hash:
         difference = run.plan.describe_difference(current)

@@ -61,7 +61,7 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
     def format_command(self, plugins: PluginInstances) -> str:
         closed = join_names(map(str, self.disabled_servers))
         if not self.source_balancer:
-            return f"{self.balancer}: keep {closed}"
+            return f"{self.balancer}: keep {closed if self.disabled_servers else 'the present states'}"
         command = f"{self.balancer}: set states, weights and servers as on {self.source_balancer}"
         return f"{command} ({closed})" if self.disabled_servers else command
 

@@ -114,6 +114,8 @@ class PoolsRestored(Immutable, Proof, tag="PoolsRestored"):
         restore = self.restore_operation
         if restore.source_balancer:
             return f"{restore.balancer} has the pool state of {restore.source_balancer}, and servers in service"
+        if not restore.disabled_servers:
+            return BalancerUp(restore.balancer).description
         return f"{restore.balancer} has {join_names(map(str, restore.disabled_servers))}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
