@@ -484,7 +484,10 @@ class Session(Monitor):
         self.journal_changes.pop(run.id, None)
         outcome, message = await execute(run)
         if self.advisor:
-            self.advisor.note_run(run.id, run.plan, outcome, has_service_exited=run.has_service_exited)
+            was_stopped = outcome is Outcome.PARTIAL and bool(run.stopped_by)
+            self.advisor.note_run(
+                run.id, run.plan, outcome, has_service_exited=run.has_service_exited, was_stopped=was_stopped
+            )
         if self.journal_changes or not outcome.is_final:
             await self._read_unfinished_changes()
         return outcome, message

@@ -147,9 +147,9 @@ class Player(Monitor):
         self.activity = activity
         self.journal_changes = unfinished
 
-    def end_run(self, run: str, action: str, target: str, outcome: Outcome, has_service_exited: bool) -> None:
+    def end_run(self, run: str, action: str, target: str, outcome: Outcome, **details: bool) -> None:
         plan = SimpleNamespace(action=action, target=target)
-        self.advisor.note_run(run, plan, outcome, has_service_exited=has_service_exited)
+        self.advisor.note_run(run, plan, outcome, **details)
 
     def _add_frame(self, snapshot: Snapshot, events: Events) -> None:
         if self._changes:

@@ -119,6 +119,12 @@ class RunState(Immutable, kw_only=True):
         return any(isinstance(r.event, events.StepVerified) and r.event.has_service_exited for r in self.records)
 
     @property
+    def was_stopped(self) -> bool:
+        """It has ended between two steps because it was asked to, and not because it failed."""
+        is_requested = any(isinstance(record.event, events.RunStopRequested) for record in self.records)
+        return self.outcome is Outcome.PARTIAL and is_requested
+
+    @property
     def activity(self) -> Activity:
         return Activity(self.action, self.target, self.effect)
 

@@ -94,7 +94,9 @@ class RepairAdvisor:
         """By server or member."""
         self._hung_servers: set[str] = set()
 
-    def note_run(self, run: str, plan: Plan, outcome: Outcome, *, has_service_exited: bool) -> None:
+    def note_run(
+        self, run: str, plan: Plan, outcome: Outcome, *, has_service_exited: bool, was_stopped: bool = False
+    ) -> None:
         """A run of this console has ended."""
         self._changed_at = datetime.now(UTC)
         self._own_attempts[run] = Attempt(
@@ -103,6 +105,7 @@ class RepairAdvisor:
             outcome=outcome,
             at=self._changed_at,
             has_service_exited=has_service_exited,
+            was_stopped=was_stopped,
         )
 
     async def _read_earlier_attempts(self) -> None:
@@ -136,6 +139,7 @@ class RepairAdvisor:
                         outcome=run.outcome,
                         at=run.records[-1].at,
                         has_service_exited=run.has_service_exited,
+                        was_stopped=run.was_stopped,
                     )
                     self._own_attempts.setdefault(run.run_id, attempt)
 

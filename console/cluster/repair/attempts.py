@@ -3,6 +3,7 @@
 1. An action that has failed is used up, until another one has changed its target.
 2. A completed action that leaves the cluster in the same state, such as a restart, is used up while the fault lasts.
 3. Any other completed action applies again only if its effect was lost, and that is a new fault.
+4. A run that was refused, or that its operator has stopped, has tried nothing.
 """
 
 from collections.abc import Collection
@@ -27,6 +28,7 @@ class Attempt(Immutable, kw_only=True):
     """Its end; of another operator's run, only the start is known."""
     has_service_exited: bool = False
     """The program itself has failed, and not the command that starts it."""
+    was_stopped: bool = False
 
     @property
     def is_done(self) -> bool:
@@ -52,7 +54,7 @@ class Attempts(Immutable):
     @property
     def _newest_first(self) -> list[Attempt]:
         ended = (run for run in self.runs if run.outcome not in (Outcome.REFUSED, Outcome.RUNNING))
-        return sorted(ended, key=lambda run: run.at, reverse=True)
+        return sorted((run for run in ended if not run.was_stopped), key=lambda run: run.at, reverse=True)
 
     def find_used_up(self, action: str, target: str) -> Attempt | None:
         """The attempt because of which this action is not offered."""
