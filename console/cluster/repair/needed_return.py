@@ -62,10 +62,11 @@ def _was_taken_out(snapshot: Snapshot, name: str) -> bool:
 
 def _is_lost(snapshot: Snapshot, name: str) -> bool:
     balancer = snapshot.find_balancer(name)
-    is_silent_holder = balancer is not None and balancer.health is Health.UNKNOWN and has_clients(snapshot, balancer)
-    if _is_untrusted(snapshot, name) or may_be_recovering(name, snapshot):
+    if _is_untrusted(snapshot, name) or may_be_recovering(name, snapshot) or gives_no_sign_of_life(snapshot, name):
         return True
-    return gives_no_sign_of_life(snapshot, name) or bool(is_silent_holder and has_failing_client_probe(name, snapshot))
+    if balancer is None or balancer.health is not Health.UNKNOWN:
+        return False
+    return has_clients(snapshot, balancer) is not False and has_failing_client_probe(name, snapshot)
 
 
 def _is_untrusted(snapshot: Snapshot, name: str) -> bool:
