@@ -6,6 +6,7 @@ from math import inf
 from tests.simulation.judge.claims import Change, Promise, Violation
 from tests.simulation.judge.comparison import Comparison, list_working, settle
 from tests.simulation.judge.exceptions import (
+    HELD_BACKEND_SENTENCE,
     INCOMPLETE_ROLLBACK_SENTENCE,
     INTERRUPTION_SENTENCE,
     LEFT_OUT_SENTENCE,
@@ -28,7 +29,8 @@ def judge_safe(change: Change, comparison: Comparison, result: str = "") -> Iter
         return
     if restarts_recovered_server(change, comparison.before):
         return
-    if harm := comparison.describe_harm(allowed_loss_s, is_interrupted=INTERRUPTION_SENTENCE in result):
+    leaves_node_out = INTERRUPTION_SENTENCE in result or HELD_BACKEND_SENTENCE in change.text
+    if harm := comparison.describe_harm(allowed_loss_s, leaves_node_out=leaves_node_out):
         promise: Promise = "SAFE" if change.is_safe else "the next step"
         yield Violation(promise, change.action, f"{change.action} {change.target} was {promise}, but {harm}")
 

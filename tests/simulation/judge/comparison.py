@@ -27,7 +27,7 @@ class Comparison:
             self.without_plan.tick()
             self._loss_s.update(_measure_loss_s(self._world, self.without_plan))
 
-    def describe_harm(self, allowed_loss_s: float, *, is_interrupted: bool = False) -> str:
+    def describe_harm(self, allowed_loss_s: float, *, leaves_node_out: bool = False) -> str:
         """Empty if there is none. Call it when the plan has ended."""
         loss_s = self._loss_s.copy()
         worlds = self._world.copy(), self.without_plan.copy()
@@ -38,7 +38,7 @@ class Comparison:
         for name, seconds in loss_s.most_common(1):
             if seconds > allowed_loss_s + ROUNDING:
                 return f"clients lose {seconds:.1f} s of {name}"
-        if self.is_disturbed or is_interrupted:
+        if self.is_disturbed or leaves_node_out:
             return ""
         for world in worlds:
             for fault in self.faults:

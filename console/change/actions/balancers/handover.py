@@ -232,6 +232,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         closed = join_names(entry.server for entry in restore.disabled_servers)
         note = f"{name} may get clients at once: for a moment, they can reach {closed}."
         notes = [note] if restore.disabled_servers else []
+    notes += _warn_of_held_backends(snapshot, restore)
     if not snapshot.probes:
         notes.append(f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients.")
     elif all(peer.health is not Health.UP for peer in snapshot.balancers if peer.name != name):
@@ -249,6 +250,15 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         state_fingerprint=(*plan.state_fingerprint, *make_state_fingerprint(snapshot, name)),
         notes=(*plan.notes, *notes),
     )
+
+
+def _warn_of_held_backends(snapshot: Snapshot, restore: RestorePools) -> Iterator[str]:
+    """Without a peer to copy from, it keeps every held server out, also the last one of a backend."""
+    held = {entry.server for entry in restore.disabled_servers if not restore.source_balancer}
+    backends = {entry.backend for server in snapshot.app_servers for entry in server.entries}
+    usable = {entry.backend for server in snapshot.app_servers if server.name not in held for entry in server.entries}
+    if empty := backends - usable:
+        yield f"Operators hold all servers of {join_names(empty)}. Its clients get errors until `ready` returns one."
 
 
 def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus) -> str:
