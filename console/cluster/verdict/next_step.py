@@ -23,7 +23,7 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     repair = snapshot.find_repair(finding)
     step = _present_repair(repair) if repair else propose_step(finding, snapshot)
     if step.action and any(other.key == (BLOCKING_RUN_CODE, step.target) for other in snapshot.findings):
-        return _suggest_ending_run(step, finding)
+        return _suggest_ending_run(step, finding, snapshot)
     name = step.target or finding.subject
     suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
     can_wait = suggests_start and finding.severity is not Severity.CRITICAL and not (repair or step.node_to_update)
@@ -37,11 +37,15 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     return replace(step, label=f"{step.label} ({held.owner} works on it: {held.reason})")
 
 
-def _suggest_ending_run(step: NextStep, finding: Finding) -> NextStep:
-    """An unfinished run would refuse the step. It is named by its target, because there may be several."""
+def _suggest_ending_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep:
+    """An unfinished run would refuse the step. It is named by its target, because there may be several.
+
+    It can only be closed if its recovery needs what the fault has taken: a load balancer's answer, or the lease.
+    """
     first = f"{step.repair.instruction}, then " if step.repair and step.repair.instruction else ""
     label = f"{first}{RECOVERY_STEP.label} on {step.target}"
-    if finding.code == "balancer-unknown" and not first:  # a resume or a rollback would need its answer
+    lacks_lease = snapshot.find_member(step.target) is not None and not snapshot.replica_set.primary
+    if (finding.code == "balancer-unknown" or lacks_lease) and not first:
         label = f"close the unfinished run, then {step.label}"
     return replace(RECOVERY_STEP, label=label, target=step.target)
 
