@@ -840,6 +840,28 @@ CASES = {
         ],
         "Now: start lb2",
     ),
+    "the first of two held servers hangs, and the last ready one loses power": (
+        Site(shares_machines=True),
+        [
+            Act("drain", "app2"),
+            Fault("power cut", "db3"),
+            Wait(6),
+            Fault("hang", "app1"),
+            Act("maint", "app1"),
+            FollowCard(),
+        ],
+        "run ready app2",
+    ),
+    "the address has moved during errors, and its new holder dies on a site without a probe": (
+        Site(shares_machines=True, admin_servers=("app1",), requests_per_s=0.0, has_probe=False),
+        [Fault("crash", "app1"), Wait(12), Act("move-address", "lb1"), Fault("dead machine", "lb2"), FollowCard(2)],
+        "run start lb1",
+    ),
+    "the unfinished stop of a member blocks the start that a majority needs": (
+        Site(members="remote"),
+        [Fault("dead machine", "db2", after_steps=1), Act("stop", "db1"), Fault("crash", "db1"), FollowCard()],
+        "done: Start db1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

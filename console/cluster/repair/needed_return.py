@@ -43,20 +43,20 @@ def _list_returns(snapshot: Snapshot) -> Iterator[NextStep]:
     for role in _list_missing_roles(snapshot):
         names = [node.name for node in snapshot.nodes if role in node.roles and not snapshot.is_unused_spare(node)]
         held = [name for name in names if _was_taken_out(snapshot, name)]
-        ready = [name for name in held if not _is_lost(snapshot, name) and _is_out(snapshot, name)]
+        ready = [name for name in held if not _is_lost(snapshot, name) and _can_return(snapshot, name)]
         if ready and any(_is_lost(snapshot, name) for name in names):
             needs_start = role == "balancer" or snapshot.find_planned_stop(ready[0])
             yield suggest_action("start" if needs_start else "ready", ready[0])
 
 
 def _was_taken_out(snapshot: Snapshot, name: str) -> bool:
-    """Not for a fault of its own, unless it is a standby that no longer shows one.
+    """Not for a fault of its own, unless it is a standby whose test request, if it has one, passes.
 
     The stop of a shared service leaves a hold for only one of its nodes.
     """
     host = find_failover_status(snapshot, name)
     if hold := snapshot.find_hold(name):
-        return not hold.fault or bool(host and host.standby_result and host.standby_result.has_passed)
+        return not hold.fault or bool(host and (host.standby_result is None or host.standby_result.has_passed))
     return bool(snapshot.find_planned_stop(name) or (host and host.is_stopped_and_disabled))
 
 
@@ -75,10 +75,13 @@ def _is_untrusted(snapshot: Snapshot, name: str) -> bool:
     return host is not None and classify(find_client_fault(snapshot, host)).code is ReasonCode.TLS
 
 
-def _is_out(snapshot: Snapshot, name: str) -> bool:
-    """A reboot returns a member by itself, although its hold stays."""
-    member = snapshot.find_member(name)
-    return member is None or (member.voting and not member.up and snapshot.find_planned_stop(name) is not None)
+def _can_return(snapshot: Snapshot, name: str) -> bool:
+    """A reboot returns a member by itself, although its hold stays. A server that runs must also be healthy."""
+    is_stopped = snapshot.find_planned_stop(name) is not None
+    if member := snapshot.find_member(name):
+        return member.voting and not member.up and is_stopped
+    server = snapshot.find_app_server(name)
+    return server is None or server.health is Health.UP or is_stopped
 
 
 def _list_missing_roles(snapshot: Snapshot) -> Iterator[str]:
