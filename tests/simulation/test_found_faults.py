@@ -862,6 +862,11 @@ CASES = {
         [Fault("dead machine", "db2", after_steps=1), Act("stop", "db1"), Fault("crash", "db1"), FollowCard()],
         "done: Start db1",
     ),
+    "the address leaves a holder that has missed the drain of a backend's only server": (
+        Site(shares_machines=True, shares_service=True, admin_servers=("app1",)),
+        [Fault("hang", "app1"), Wait(12), Act("maint", "app1"), FollowCard()],
+        "run move-address lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

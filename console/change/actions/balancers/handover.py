@@ -190,6 +190,8 @@ def list_plan_notes(snapshot: Snapshot, own: FailoverStatus) -> Iterator[str]:
     if own.held_addresses:
         gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
         yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
+        if find_balancer(snapshot, own.node).health is not Health.UP:
+            yield from _warn_of_held_backends(snapshot)
         if own.standby_result is None:
             yield "Without [[probes]] in the cluster file, no request tests the standby."
         if not snapshot.availability.requests.is_failing:
@@ -232,7 +234,8 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         closed = join_names(entry.server for entry in restore.disabled_servers)
         note = f"{name} may get clients at once: for a moment, they can reach {closed}."
         notes = [note] if restore.disabled_servers else []
-    notes += _warn_of_held_backends(snapshot, restore)
+    if not restore.source_balancer:
+        notes += _warn_of_held_backends(snapshot)
     if not snapshot.probes:
         notes.append(f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients.")
     elif all(peer.health is not Health.UP for peer in snapshot.balancers if peer.name != name):
@@ -252,12 +255,11 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     )
 
 
-def _warn_of_held_backends(snapshot: Snapshot, restore: RestorePools) -> Iterator[str]:
-    """Without a peer to copy from, it keeps every held server out, also the last one of a backend."""
-    held = {entry.server for entry in restore.disabled_servers if not restore.source_balancer}
+def _warn_of_held_backends(snapshot: Snapshot) -> Iterator[str]:
+    """For a load balancer that replaces one that is not up. Only the former is known to follow the holds."""
     backends = {entry.backend for server in snapshot.app_servers for entry in server.entries}
-    usable = {entry.backend for server in snapshot.app_servers if server.name not in held for entry in server.entries}
-    if empty := backends - usable:
+    free = (server for server in snapshot.app_servers if not snapshot.find_hold(server.name))
+    if empty := backends - {entry.backend for server in free for entry in server.entries}:
         yield f"Operators hold all servers of {join_names(empty)}. Its clients get errors until `ready` returns one."
 
 
