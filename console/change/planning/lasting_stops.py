@@ -7,6 +7,7 @@ Invariant: a plan is not safe if service could return by itself without it, but 
 3. A member that writes need may be recovering behind its closed port. Its restart would begin that again.
 4. A server that runs leaves its share of the requests to its peers, so none of them may be failing its requests.
    While writes are stopped, this also holds for a server that fails: it may be the only one without a fault of its own.
+5. While writes are stopped, a server that answers may only wait for them. Rule 1 then also holds for its restart.
 
 Example: app1 and app3 are dead, and app2 fails every request because its cache is down. `restart app2` is safe, but
 `stop app2` is degraded by rule 1.
@@ -44,7 +45,11 @@ def grade_later_harm(snapshot: Snapshot, plan: Plan) -> Plan:
 def _describe_interruption(snapshot: Snapshot, target: str, names: set[str]) -> str:
     if _may_restore_writes(snapshot, target):
         return f"if {target} is recovering, that begins again"
-    servers = filter(None, map(snapshot.find_app_server, names))
+    servers = list(filter(None, map(snapshot.find_app_server, names)))
+    if snapshot.replica_set.members and _are_writes_stopped(snapshot):
+        answering = {s.name for s in servers if Admin.READY in s.admin_states and not is_health_check_unanswered(s)}
+        if answering and (need := _describe_last_server(snapshot, answering, Effect.OTHER)):
+            return f"{need}, and the database may return before it"
     return _describe_failing_peers(snapshot, {s.name for s in servers if any(entry.serving for entry in s.entries)})
 
 
