@@ -77,9 +77,13 @@ def list_actions(
 
 
 def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
-    """A server that is in maintenance may need a second step after its start."""
-    server = snapshot.find_app_server(candidate.target) if candidate.action == "start" else None
-    return server is not None and is_out_of_service(server)
+    """A server that is in maintenance, or has no weight, may need a second step after this one."""
+    server = snapshot.find_app_server(candidate.target)
+    if server is None:
+        return False
+    if candidate.action == "ready":
+        return not any(entry.weight for entry in server.entries)
+    return candidate.action in ("start", "set-weight") and is_out_of_service(server)
 
 
 def _shorten_wait_for_sessions(candidate: Candidate, snapshot: Snapshot) -> Candidate:
