@@ -867,6 +867,27 @@ CASES = {
         [Fault("hang", "app1"), Wait(12), Act("maint", "app1"), FollowCard()],
         "run move-address lb1",
     ),
+    "the stop of a recovering member ends the last seconds of service": (
+        Site(has_probe=False),
+        [Fault("dead machine", "db3"), Wait(12), Fault("slow start", "db2"), Wait(1), Act("stop", "db2")],
+        "service cannot return by itself",
+    ),
+    "the database recovers during the restart of a backend's only server": (
+        Site(admin_servers=("app1",), checks_database=True, has_probe=False),
+        [Act("stop", "db2"), Fault("slow start", "db1"), Wait(30), Act("restart", "app1")],
+        "the database may return before it",
+    ),
+    "one server hangs, and the other one is in maintenance without a weight": (
+        Site(server_count=2),
+        [
+            Act("maint", "app2"),
+            Fault("hang", "app1"),
+            Wait(12),
+            Act("set-weight", "app2", {"weight": "0"}),
+            FollowCard(),
+        ],
+        "done: Restart app1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

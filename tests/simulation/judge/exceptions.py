@@ -40,6 +40,8 @@ EXCEPTIONS = (
     # The operator has typed the name of the cluster for this outage.
     Exemption("done", "UNSAFE: "),
     Exemption("done", "new connections were not measured"),
+    # The operator has typed the name of a member that writes need. Reads may last a few seconds longer than the run.
+    Exemption("done", ": service cannot return by itself", fault="slow start"),
     # The result of a rollback reports the outage.
     Exemption("done", ", but clients fail ("),
 )

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from tests.simulation.world.machines import Process
 from tests.simulation.world.site import Role
 from tests.simulation.world.world import World
 
@@ -29,6 +30,8 @@ def intervene(world: World, action: str, target: str) -> None:
         world.stop(node.process)
     if action in ("start", "restart"):
         node.process.start()
+    if action == "restart":
+        _keep_server_states(world, node.process)
     if action in ("start", "move-address") and node.role == "balancer":
         world.balancers[target].runs_failover = action == "start"
     if action == "reload" and node.is_up and not node.process.has_broken_file:
@@ -42,3 +45,10 @@ def intervene(world: World, action: str, target: str) -> None:
     reachable = (balancer for balancer in world.balancers.values() if balancer.node.machine.answers_console)
     for entry in (entry for balancer in reachable for entry in balancer.entries.values() if entry.node is node):
         entry.admin = STATE_BY_ACTION.get(action, entry.admin)
+
+
+def _keep_server_states(world: World, process: Process) -> None:
+    """The restart of a load balancer restores them, so it returns no server that an operator has taken out."""
+    for balancer in world.balancers.values():
+        if balancer.node.process is process:
+            balancer.loaded_id = process.id
