@@ -32,7 +32,8 @@ def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot
             outlook = "add all members to the servers' connection string"
             yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
     has_candidate = any(member.electable and not member.backup_lock for member in snapshot.replica_set.members)
-    if not (primary or has_candidate) and get_layer(finding) in DATABASE_LAYERS:
+    has_votes = snapshot.replica_set.voters_up >= snapshot.replica_set.majority
+    if has_votes and not (primary or has_candidate) and get_layer(finding) in DATABASE_LAYERS:
         for member in (member for member in snapshot.replica_set.members if member.backup_lock and member.priority):
             yield Candidate("release-backup-lock", member.name, Need.OPTIONAL, remark=" after the backup")
     if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
