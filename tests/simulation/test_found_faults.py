@@ -888,6 +888,16 @@ CASES = {
         ],
         "done: Restart app1",
     ),
+    "a drained server cannot be made ready on the holder, and its peer crashes": (
+        Site(admin_servers=("app1", "app2")),
+        [Act("drain", "app1"), Fault("console link", "lb1"), Wait(12), Fault("crash", "app2"), FollowCard()],
+        "done: Start app2",
+    ),
+    "the last running member is locked for a backup": (
+        Site(members="arbiter"),
+        [Act("stop", "db3"), Fault("backup lock", "db2"), Wait(12), Fault("crash", "db1"), FollowCard()],
+        "done: Start db1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

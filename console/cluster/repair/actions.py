@@ -20,6 +20,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
+from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
 from console.cluster.findings.app import has_exited, is_stalled
@@ -77,10 +78,16 @@ def list_actions(
 
 
 def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
-    """A server that is in maintenance, or has no weight, may need a second step after this one."""
+    """A server that is in maintenance, or has no weight, may need a second step after this one.
+
+    A change of its state also misses the clients of a load balancer that cannot be read.
+    """
     server = snapshot.find_app_server(candidate.target)
     if server is None:
         return False
+    unread = (balancer for balancer in snapshot.balancers if balancer.health is Health.UNKNOWN)
+    if candidate.action in ("ready", "set-weight") and any(has_clients(snapshot, b) is not False for b in unread):
+        return True
     if candidate.action == "ready":
         return not any(entry.weight for entry in server.entries)
     return candidate.action in ("start", "set-weight") and is_out_of_service(server)
