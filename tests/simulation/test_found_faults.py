@@ -898,6 +898,11 @@ CASES = {
         [Act("stop", "db3"), Fault("backup lock", "db2"), Wait(12), Fault("crash", "db1"), FollowCard()],
         "done: Start db1",
     ),
+    "the last load balancer loses power on a site without a probe, and the Primary cannot be read": (
+        Site(has_probe=False),
+        [Act("move-address", "lb1"), Fault("power cut", "lb2"), Wait(6), Fault("console link", "db1"), FollowCard()],
+        "done: Start lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -25,7 +25,7 @@ from console.values.reason import ReasonCode, classify
 
 def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """For the findings on that node, on the lost machine, on members that are down, and on the probes that fail."""
-    step = next(_list_returns(snapshot), None) if affects_verdict(finding) else None
+    step = next(list_needed_returns(snapshot), None) if affects_verdict(finding) else None
     if step is None:
         return None
     subjects = [step.target, *(probe.name for probe in snapshot.probes)]
@@ -39,7 +39,7 @@ def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | No
     return step if finding.subject in subjects or _is_lost(snapshot, finding.subject) else None
 
 
-def _list_returns(snapshot: Snapshot) -> Iterator[NextStep]:
+def list_needed_returns(snapshot: Snapshot) -> Iterator[NextStep]:
     for role in _list_missing_roles(snapshot):
         names = [node.name for node in snapshot.nodes if role in node.roles and not snapshot.is_unused_spare(node)]
         held = [name for name in names if _was_taken_out(snapshot, name)]

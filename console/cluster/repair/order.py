@@ -8,6 +8,7 @@ outage.
 
 from msgspec.structs import replace
 
+from console.cluster.repair.needed_return import list_needed_returns
 from console.cluster.snapshot import Finding, ProbeFailure, Severity, Snapshot
 from console.cluster.snapshot.repair import Repair
 
@@ -24,9 +25,9 @@ def put_quickest_repair_first(findings: tuple[Finding, ...], snapshot: Snapshot)
     repair_by_cause = {repair.finding: repair for repair in snapshot.repairs}
     critical = (finding.cause or finding.key for finding in findings if finding.severity is Severity.CRITICAL)
     steps = [step for step in map(repair_by_cause.get, critical) if step and not step.hosts]
-    first = next(iter(steps), None)
+    first = next(iter(steps), None) or _find_needed_return(snapshot)
     if first and _count_restored_backends(first, snapshot):
-        first = max(steps, key=lambda step: _count_restored_backends(step, snapshot))
+        first = max(steps, key=lambda step: _count_restored_backends(step, snapshot), default=first)
     is_site_reached = any(
         not p.balancer and (p.is_answered_as_usual or p.failure is ProbeFailure.ERROR) for p in snapshot.probes
     )
@@ -37,6 +38,12 @@ def put_quickest_repair_first(findings: tuple[Finding, ...], snapshot: Snapshot)
     if first and first.action in RESTORING_ACTIONS:
         return tuple(sorted(findings, key=lambda finding: (finding.cause or finding.key) != first.finding))
     return findings
+
+
+def _find_needed_return(snapshot: Snapshot) -> Repair | None:
+    """Without a probe, a site that lacks a whole role may have only warnings."""
+    needed = {(step.action, step.target) for step in list_needed_returns(snapshot)} if snapshot.repairs else set()
+    return next((step for step in snapshot.repairs if (step.action, step.target) in needed and not step.hosts), None)
 
 
 def _count_restored_backends(step: Repair, snapshot: Snapshot) -> int:
