@@ -83,6 +83,17 @@ def explain_unmet_concern(replica_set: ReplicaSet) -> str:
         return ""
     if primary.backup_lock:
         return f"{primary.name} is locked for a backup"
+    return _explain_best_case(replica_set, primary)
+
+
+def is_concern_unmet_for_unread_primary(replica_set: ReplicaSet) -> bool:
+    """The members report a Primary that this console cannot read, and too few are left to acknowledge its writes."""
+    unread = {member.address for member in replica_set.members if member.health is Health.UNKNOWN}
+    is_reported = any(member.up and member.believes_primary in unread for member in replica_set.members)
+    return is_reported and replica_set.primary is None and bool(_explain_best_case(replica_set, None))
+
+
+def _explain_best_case(replica_set: ReplicaSet, primary: Member | None) -> str:
     best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
     copies = list_members_receiving_writes(best_case, primary)
     margin = measure_write_concern_margin(best_case, copies)

@@ -9,7 +9,7 @@ from console.cluster.fault_tolerance.reachability import (
     find_members_with_wrong_key,
 )
 from console.cluster.fault_tolerance.redundancy import measure_quorum
-from console.cluster.fault_tolerance.write_concern import explain_unmet_concern
+from console.cluster.fault_tolerance.write_concern import explain_unmet_concern, is_concern_unmet_for_unread_primary
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     FindingRank,
@@ -67,10 +67,15 @@ def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
         needed = member.voting or (default is not None and default.w != "majority")
         if member.writable:
             yield make_critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
-        elif needed and not is_primary_locked and measure_quorum(replica_set).can_acknowledge_writes is False:
+        elif needed and not is_primary_locked and _are_too_few_left(replica_set):
             yield make_critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
         else:
             yield (make_warning if member.voting else make_info)(member.name, f"{locked}: it copies no writes. {fix}")
+
+
+def _are_too_few_left(replica_set: ReplicaSet) -> bool:
+    is_refused = measure_quorum(replica_set).can_acknowledge_writes is False
+    return is_refused or is_concern_unmet_for_unread_primary(replica_set)
 
 
 def _is_disk_stalled(replica_set: ReplicaSet) -> bool:
