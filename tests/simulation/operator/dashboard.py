@@ -81,7 +81,10 @@ async def _take_and_judge_step(desk: Desk, step: NextStep) -> None:
 
 
 async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | None:
-    """An accepted action that would end an outage, unless the step can be expected to end it too."""
+    """An accepted action that would end an outage, unless the step can be expected to end it too.
+
+    If the service changes while its plan is read, that plan says nothing about the moment of the card.
+    """
     world = desk.timeline.world
     snapshot = desk.session.snapshot
     is_planned = any(cause.code == PLANNED_OUTAGE_CODE for cause in list_causes(snapshot))
@@ -91,11 +94,12 @@ async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | No
         return None
     if step.action and (step.action, step.target) in list_remedies(hide_untried_faults(world)):
         return None
+    changed_s = desk.timeline.changed_s
     for action, target in list(list_remedies(world)):
         if is_quicker((step.action, step.target), (action, target), world):
             continue
         if not isinstance(await desk.read_plan(action, target, {}), str):
-            return action, target
+            return (action, target) if desk.timeline.changed_s == changed_s else None
     return None
 
 
