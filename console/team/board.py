@@ -152,6 +152,7 @@ class TeamBoard:
                     outcome=outcome,
                     position=work.progress_text,
                     resume_command=work.resume_command,
+                    effect=change.activity.effect,
                 )
 
     def list_other_cluster_files(self) -> list[ClusterFileSummary]:

@@ -903,6 +903,36 @@ CASES = {
         [Act("move-address", "lb1"), Fault("power cut", "lb2"), Wait(6), Fault("console link", "db1"), FollowCard()],
         "done: Start lb1",
     ),
+    "a backup blocks the writes of a Primary that cannot be read": (
+        Site(),
+        [Act("stop", "db3"), Fault("backup lock", "db2"), Wait(6), Fault("console link", "db1"), FollowCard()],
+        "run release-backup-lock db2",
+    ),
+    "the unfinished stop of a load balancer blocks its start after the loss of its peer": (
+        Site(server_count=2, shares_machines=True, admin_servers=("app1",), has_probe=False),
+        [
+            Fault("hang", "lb1"),
+            Wait(6),
+            Fault("errors", "app2", 40, after_steps=2),
+            Act("stop", "lb1"),
+            Fault("dead machine", "db2"),
+            FollowCard(),
+        ],
+        "close the unfinished run, then start lb1",
+    ),
+    "the database recovers just after the card has been read": (
+        Site(server_count=2, shares_machines=True, names_members=True, checks_database=True, requests_per_s=0.0),
+        [
+            Fault("slow start", "db2"),
+            Wait(6),
+            Fault("dead machine", "app1"),
+            Wait(12),
+            Reopen(),
+            Act("maint", "app2"),
+            FollowCard(3),
+        ],
+        "run ready app2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -157,6 +157,7 @@ class RunState(Immutable, kw_only=True):
             outcome=self.outcome,
             position=self.position,
             resume_command=f"watchkeeper journal resume {self.run_id}",
+            effect=self.effect,
         )
 
     @property

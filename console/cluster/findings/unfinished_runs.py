@@ -2,8 +2,11 @@
 
 from collections.abc import Iterable, Iterator
 
+from msgspec.structs import replace
+
 from console.cluster.findings.finding import DiagnosisScope, FindingRank, NextStep, make_warning, register_diagnosis
 from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import clean
 from console.values.immutable import Immutable
 from console.values.outcome import Outcome
@@ -26,12 +29,13 @@ class UnfinishedChange(Immutable, kw_only=True):
     position: str
     """The step or the stage that it has reached, with its description."""
     resume_command: str
+    effect: Effect = Effect.OTHER
 
     def make_finding(self, subject: str, state: str) -> Finding:
         title = clean(f"The run '{self.title}' {state}")
         origin = f"{self.operator} left it at {self.position}, and its changes remain"
         message = clean(f"{title}. {origin}; `{self.resume_command}` continues it.", limit=600)
-        return make_warning(subject, message, title=title)
+        return replace(make_warning(subject, message, title=title), run_effect=self.effect)
 
 
 def has_unfinished_run(snapshot: Snapshot, target: str) -> bool:

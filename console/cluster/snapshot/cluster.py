@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 
 from msgspec import field
 
-from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.activity import Activity, Effect
 from console.cluster.snapshot.evidence import Evidence
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
@@ -44,6 +44,8 @@ class Finding(Immutable, kw_only=True):
     """How often a recurring fault has returned."""
     is_paused: bool = False
     """A recurring fault is between two of its outages."""
+    run_effect: Effect = Effect.OTHER
+    """What the run that it is about would do to its subject, if it were resumed."""
 
     @property
     def key(self) -> tuple[str, str]:

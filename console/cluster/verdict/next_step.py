@@ -38,16 +38,22 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
 
 
 def _suggest_ending_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep:
-    """An unfinished run would refuse the step. It is named by its target, because there may be several.
-
-    It can only be closed if its recovery needs what the fault has taken: a load balancer's answer, or the lease.
-    """
+    """An unfinished run would refuse the step. It is named by its target, because there may be several."""
     first = f"{step.repair.instruction}, then " if step.repair and step.repair.instruction else ""
     label = f"{first}{RECOVERY_STEP.label} on {step.target}"
-    lacks_lease = snapshot.find_member(step.target) is not None and not snapshot.replica_set.primary
-    if (finding.code == "balancer-unknown" or lacks_lease) and not first:
+    if not first and _must_close_run(step, finding, snapshot):
         label = f"close the unfinished run, then {step.label}"
     return replace(RECOVERY_STEP, label=label, target=step.target)
+
+
+def _must_close_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> bool:
+    """Its recovery needs a load balancer's answer or the lease, or its resume would take out a node that is needed."""
+    if finding.code == "balancer-unknown" or (snapshot.find_member(step.target) and not snapshot.replica_set.primary):
+        return True
+    runs = (other for other in snapshot.findings if other.key == (BLOCKING_RUN_CODE, step.target))
+    is_outage = any(other.severity is Severity.CRITICAL for other in snapshot.findings)
+    is_needed = step.action in ("start", "ready") and (is_outage or suggest_needed_return(finding, snapshot))
+    return bool(is_needed) and any(run.run_effect.takes_out_of_service for run in runs)
 
 
 def _present_repair(repair: Repair) -> NextStep:
