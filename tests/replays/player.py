@@ -147,9 +147,11 @@ class Player(Monitor):
         self.activity = activity
         self.journal_changes = unfinished
 
-    def end_run(self, run: str, action: str, target: str, outcome: Outcome, **details: bool) -> None:
+    def end_run(
+        self, run: str, action: str, target: str, outcome: Outcome, has_service_exited: bool, was_stopped: bool = False
+    ) -> None:
         plan = SimpleNamespace(action=action, target=target)
-        self.advisor.note_run(run, plan, outcome, **details)
+        self.advisor.note_run(run, plan, outcome, has_service_exited=has_service_exited, was_stopped=was_stopped)
 
     def _add_frame(self, snapshot: Snapshot, events: Events) -> None:
         if self._changes:

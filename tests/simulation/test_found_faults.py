@@ -357,8 +357,8 @@ CASES = {
     ),
     "one server hangs some time after the loss of the other's machine": (
         Site(server_count=2, shares_machines=True),
-        [Act("move-address", "lb1"), Fault("dead machine", "app2"), Wait(12), Fault("hang", "app1"), FollowCard()],
-        "the fault on app1",
+        [Act("move-address", "lb1"), Fault("dead machine", "app2"), Wait(12), Fault("hang", "app1"), FollowCard(2)],
+        "Now: restart app1",
     ),
     "a new console reads the Primary late": (
         Site(server_count=2, has_probe=False),
