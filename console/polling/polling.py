@@ -637,13 +637,18 @@ class Poller:
         return changed
 
     def _read_host_of_silent_role(self, view: View) -> None:
-        """Hosts are read rarely, but only their answer tells a machine that is off from services that hang."""
+        """Hosts are read rarely, but only their answer tells a machine that is off from services that hang.
+
+        For a load balancer on a machine of its own, that decides whether a held standby must return.
+        """
         if not isinstance(view, HealthView | BalancerView | MemberView) or not is_unanswered(view):
             return
-        if names := self._store.list_nodes_on_same_machine(get_source_key(view)[1], time.monotonic()):
-            for source in self._sources:
-                if source.host_node in names:
-                    source.request_read()
+        names = self._store.list_nodes_on_same_machine(get_source_key(view)[1], time.monotonic())
+        if isinstance(view, BalancerView):
+            names = names | {view.balancer}
+        for source in self._sources if names else ():
+            if source.host_node in names:
+                source.request_read()
 
     def _is_local_timeout(self, view: View, start_s: float) -> bool:
         """Whether the view only reports a deadline that this machine was too busy to keep."""

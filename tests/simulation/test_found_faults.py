@@ -933,6 +933,11 @@ CASES = {
         ],
         "run ready app2",
     ),
+    "the last load balancer loses power while the card is about a member": (
+        Site(members="delayed", requests_per_s=0.0, has_probe=False),
+        [Act("move-address", "lb1"), Fault("console link", "db2"), Wait(6), Fault("power cut", "lb2"), FollowCard()],
+        "done: Start lb1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],
