@@ -6,6 +6,7 @@ from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.comparison import list_working, settle
 from tests.simulation.judge.exceptions import has_hidden_fault
 from tests.simulation.world.interventions import intervene, list_interventions
+from tests.simulation.world.machines import RECOVERY_S
 from tests.simulation.world.world import World
 
 QUICK_REPAIR_S = 20.0
@@ -52,11 +53,17 @@ def list_remedies(world: World) -> Iterator[tuple[str, str]]:
 
 
 def is_quicker(step: tuple[str, str], remedy: tuple[str, str], world: World) -> bool:
-    """The step ends an outage for which the remedy would only wait, as during the long recovery of a member."""
+    """The step ends an outage for which the remedy would only wait, as during the long recovery of a member.
+
+    Nothing shows how much of a recovery is left, so each one counts as just begun.
+    """
     if step not in list_interventions(world, REMEDIES_BY_ROLE):
         return False
     with_step, with_remedy = world.copy(), world.copy()
     for repaired, (action, target) in ((with_step, step), (with_remedy, remedy)):
+        for process in repaired.processes.values():
+            if process.needs_recovery and process.is_running:
+                process.start_left_s = RECOVERY_S
         intervene(repaired, action, target)
         repaired.advance(QUICK_REPAIR_S)
     return bool(list_working(with_step) - list_working(with_remedy))
