@@ -484,9 +484,9 @@ class Session(Monitor):
         self.journal_changes.pop(run.id, None)
         outcome, message = await execute(run)
         if self.advisor:
-            was_stopped = outcome is Outcome.PARTIAL and bool(run.stopped_by)
+            step = run.step if outcome is Outcome.PARTIAL and run.stopped_by else None
             self.advisor.note_run(
-                run.id, run.plan, outcome, has_service_exited=run.has_service_exited, was_stopped=was_stopped
+                run.id, run.plan, outcome, has_service_exited=run.has_service_exited, stopped_after_step=step
             )
         if self.journal_changes or not outcome.is_final:
             await self._read_unfinished_changes()

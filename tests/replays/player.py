@@ -148,10 +148,18 @@ class Player(Monitor):
         self.journal_changes = unfinished
 
     def end_run(
-        self, run: str, action: str, target: str, outcome: Outcome, has_service_exited: bool, was_stopped: bool = False
+        self,
+        run: str,
+        action: str,
+        target: str,
+        outcome: Outcome,
+        has_service_exited: bool,
+        stopped_after_step: int | None = None,
     ) -> None:
         plan = SimpleNamespace(action=action, target=target)
-        self.advisor.note_run(run, plan, outcome, has_service_exited=has_service_exited, was_stopped=was_stopped)
+        self.advisor.note_run(
+            run, plan, outcome, has_service_exited=has_service_exited, stopped_after_step=stopped_after_step
+        )
 
     def _add_frame(self, snapshot: Snapshot, events: Events) -> None:
         if self._changes:

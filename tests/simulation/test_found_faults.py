@@ -938,6 +938,16 @@ CASES = {
         [Act("move-address", "lb1"), Fault("console link", "db2"), Wait(6), Fault("power cut", "lb2"), FollowCard()],
         "done: Start lb1",
     ),
+    "a start is stopped by the operator, and its member then exits": (
+        Site(),
+        [Act("stop", "db3"), Fault("damaged data", "db1"), Interrupt(2), FollowCard(2)],
+        "done: Start db3",
+    ),
+    "a recovery ends just after the start of another member, and a backend is empty": (
+        Site(server_count=2, members="remote", admin_servers=("app1",)),
+        [Act("stop", "db1"), Fault("slow start", "db2"), Wait(43), Fault("crash", "app1"), FollowCard()],
+        "run start db1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -119,10 +119,10 @@ class RunState(Immutable, kw_only=True):
         return any(isinstance(r.event, events.StepVerified) and r.event.has_service_exited for r in self.records)
 
     @property
-    def was_stopped(self) -> bool:
-        """It has ended between two steps because it was asked to, and not because it failed."""
-        is_requested = any(isinstance(record.event, events.RunStopRequested) for record in self.records)
-        return self.outcome is Outcome.PARTIAL and is_requested
+    def stopped_after_step(self) -> int | None:
+        """None unless it has ended between two steps because it was asked to."""
+        stops = [record.event for record in self.records if isinstance(record.event, events.RunStopRequested)]
+        return stops[-1].steps_done if stops and self.outcome is Outcome.PARTIAL else None
 
     @property
     def activity(self) -> Activity:

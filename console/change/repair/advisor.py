@@ -95,7 +95,7 @@ class RepairAdvisor:
         self._hung_servers: set[str] = set()
 
     def note_run(
-        self, run: str, plan: Plan, outcome: Outcome, *, has_service_exited: bool, was_stopped: bool = False
+        self, run: str, plan: Plan, outcome: Outcome, *, has_service_exited: bool, stopped_after_step: int | None = None
     ) -> None:
         """A run of this console has ended."""
         self._changed_at = datetime.now(UTC)
@@ -105,7 +105,7 @@ class RepairAdvisor:
             outcome=outcome,
             at=self._changed_at,
             has_service_exited=has_service_exited,
-            was_stopped=was_stopped,
+            stopped_after_step=stopped_after_step,
         )
 
     async def _read_earlier_attempts(self) -> None:
@@ -139,7 +139,7 @@ class RepairAdvisor:
                         outcome=run.outcome,
                         at=run.records[-1].at,
                         has_service_exited=run.has_service_exited,
-                        was_stopped=run.was_stopped,
+                        stopped_after_step=run.stopped_after_step,
                     )
                     self._own_attempts.setdefault(run.run_id, attempt)
 
@@ -236,7 +236,8 @@ class RepairAdvisor:
             for run in self._monitor.team.list_runs()
             for change in run.all_changes
         }
-        recent = [attempt for attempt in (shared | self._own_attempts).values() if attempt.at > self._healthy_at]
+        attempts = (shared | self._own_attempts).values()
+        recent = [each for each in attempts if each.at > self._healthy_at and not each.is_withdrawn(snapshot)]
         unhealthy = {name for name, at in self._unhealthy_at.items() if abs(snapshot.at - at) < SETTLING_TIME}
         recovered = unhealthy - _list_unhealthy_nodes(snapshot)
         awaited = {

@@ -3,12 +3,13 @@
 1. An action that has failed is used up, until another one has changed its target.
 2. A completed action that leaves the cluster in the same state, such as a restart, is used up while the fault lasts.
 3. Any other completed action applies again only if its effect was lost, and that is a new fault.
-4. A run that was refused, or that its operator has stopped, has tried nothing.
+4. A run that its operator has stopped is no attempt, unless it has started a service that is stopped again.
 """
 
 from collections.abc import Collection
 from datetime import datetime, timedelta
 
+from console.cluster.snapshot import ServiceState, Snapshot
 from console.values.immutable import Immutable
 from console.values.outcome import Outcome
 
@@ -28,11 +29,19 @@ class Attempt(Immutable, kw_only=True):
     """Its end; of another operator's run, only the start is known."""
     has_service_exited: bool = False
     """The program itself has failed, and not the command that starts it."""
-    was_stopped: bool = False
+    stopped_after_step: int | None = None
+    """Set if its operator has stopped it; 0 before its first step."""
 
     @property
     def is_done(self) -> bool:
         return self.outcome is Outcome.DONE
+
+    def is_withdrawn(self, snapshot: Snapshot) -> bool:
+        """Rule 4."""
+        node = snapshot.find_node(self.target)
+        if self.stopped_after_step and self.action == "start" and node:
+            return node.service_state is not ServiceState.STOPPED
+        return self.stopped_after_step is not None
 
     def describe_failure(self) -> str:
         return f"{self.action} {self.target} {'did not help' if self.is_done else 'has failed'}"
@@ -54,7 +63,7 @@ class Attempts(Immutable):
     @property
     def _newest_first(self) -> list[Attempt]:
         ended = (run for run in self.runs if run.outcome not in (Outcome.REFUSED, Outcome.RUNNING))
-        return sorted((run for run in ended if not run.was_stopped), key=lambda run: run.at, reverse=True)
+        return sorted(ended, key=lambda run: run.at, reverse=True)
 
     def find_used_up(self, action: str, target: str) -> Attempt | None:
         """The attempt because of which this action is not offered."""
