@@ -948,6 +948,11 @@ CASES = {
         [Act("stop", "db1"), Fault("slow start", "db2"), Wait(43), Fault("crash", "app1"), FollowCard()],
         "run start db1",
     ),
+    "sudo refuses the stop of a server that hangs": (
+        Site(admin_servers=("app1",)),
+        [Fault("hang", "app1"), Wait(12), Fault("sudo", "app1", after_steps=1), Act("restart", "app1")],
+        "Rolled back; no changes remain",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from console.change.actions.balancers.handover import estimate_election_s
 from console.change.actions.balancers.operations import StartOrStopFailoverService
 from console.change.actions.nodes.failed_start import ServiceExitDetector, read_log_tail
+from console.change.actions.nodes.proofs import HasServiceState
 from console.change.actions.pools.servers import make_session_wait_step
 from console.change.engine.address_guard import AddressGuard
 from console.change.engine.client_proof import ClientProof, ClientResult
@@ -42,7 +43,7 @@ from console.change.model.events import EventKind, join_sentences
 from console.change.model.operation import Operation
 from console.change.model.plan import Step
 from console.change.model.proof import Proof, ProofResult
-from console.cluster.snapshot import Admin, Snapshot
+from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.system.waiting import wait_until
 from console.values.outcome import Outcome
 
@@ -459,6 +460,8 @@ class StepRunner:
                 break
             try:
                 result = await self._roll_back_step(number, step, step.undo)
+                if not (result.is_satisfied or is_requested) and number in unapplied and step.op.stopped_service:
+                    result = await self._prove_still_running(step.op.stopped_service, result)
             except LockLost as lost:
                 report.add_remaining_steps(
                     number, f"the rollback was stopped by {lost}", self._describe_recovery(number)
@@ -503,6 +506,13 @@ class StepRunner:
         if result.is_satisfied:
             await self._run.emit(EventKind.UNDONE, number, result.message)
         return result
+
+    async def _prove_still_running(self, name: str, failure: ProofResult) -> ProofResult:
+        """After a refused stop. A service that has never stopped is unchanged, also if it did not work before."""
+        began_s = time.monotonic()
+        snapshot = await self._cluster.poller.refresh(background=False, nodes=(name,))
+        result = HasServiceState(name, ServiceState.RUNNING).evaluate(snapshot, time.monotonic() - began_s)
+        return result if result.is_satisfied else failure
 
     async def _finish_requests(self, number: int) -> str:
         """Before the stop of a server that may have had traffic again, repeat the wait; return what is left then."""
