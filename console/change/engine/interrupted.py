@@ -73,10 +73,11 @@ def load_stored_plan(state: RunState, cluster: LiveCluster) -> Plan:
 
 
 def _list_returned_nodes(state: RunState, journal: Journal) -> set[str]:
-    """Those whose hold another run has ended since this one began."""
+    """Those whose hold another run has ended since this one began, and that no later run has taken out again."""
     later = (record for record in journal.read_newest(MAX_RECORDS) if record.seq > state.records[0].seq)
     others = (record for record in later if record.may_belong_to(state.cluster) and record.run_id != state.run_id)
-    return {record.target for record in others if record.target and isinstance(record.event, events.HoldEnded)}
+    newest = {record.target: record.event for record in others if isinstance(record.event, events.HoldBegun)}
+    return {name for name, event in newest.items() if name and isinstance(event, events.HoldEnded)}
 
 
 async def read_for_proofs(poller: Poller, plan: Plan, *further: Question | None) -> Snapshot:

@@ -256,7 +256,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
 
 
 def _warn_of_held_backends(snapshot: Snapshot) -> Iterator[str]:
-    """For a load balancer that replaces one that is not up. Only the former is known to follow the holds."""
+    """For a load balancer that gets the clients of one that is not up, and follows holds that the other may lack."""
     backends = {entry.backend for server in snapshot.app_servers for entry in server.entries}
     free = (server for server in snapshot.app_servers if not snapshot.find_hold(server.name))
     if empty := backends - {entry.backend for server in free for entry in server.entries}:
