@@ -953,6 +953,11 @@ CASES = {
         [Fault("hang", "app1"), Wait(12), Fault("sudo", "app1", after_steps=1), Act("restart", "app1")],
         "Rolled back; no changes remain",
     ),
+    "the last server hangs just after a planned election": (
+        Site(server_count=2, checks_database=True),
+        [Act("step-down", ""), Fault("dead machine", "app1"), Wait(1), Fault("hang", "app2"), FollowCard()],
+        "done: Restart app2",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

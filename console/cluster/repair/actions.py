@@ -68,13 +68,20 @@ def list_actions(
     candidates += list_standbys_to_start(finding, suspects, snapshot)
     if _has_restart_helped(suspects, snapshot, attempts):  # it takes the server out too, so no drain is needed
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
-    if list_lost_voters(snapshot):  # the Primary that the servers may still use is gone
+    if _is_step_down_doubtful(suspects, snapshot):
         candidates.sort(key=lambda candidate: candidate.action == "step-down")
     candidates.sort(key=lambda candidate: candidate.target not in suspects and _may_stay_out(candidate, snapshot))
     postponed = {(c.action, c.target) for c in candidates if c.needs_correction}
     candidates = [c for c in candidates if c.needs_correction or (c.action, c.target) not in postponed]
     possible = (c for c in candidates if c.action not in HOST_ACTIONS or not is_host_silent(c.target, snapshot))
     return [_shorten_wait_for_sessions(candidate, snapshot) for candidate in dict.fromkeys(possible)]
+
+
+def _is_step_down_doubtful(suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
+    """The Primary that the servers may still use is gone, or only one server runs, whose fault may be its own."""
+    nodes = filter(None, map(snapshot.find_node, suspects))
+    running = [node for node in nodes if node.service_state is ServiceState.RUNNING]
+    return bool(list_lost_voters(snapshot)) or len(running) == 1
 
 
 def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
