@@ -69,6 +69,7 @@ jobs:
           - test-long SUITE=slow
           - test-long SUITE=model
           - test-long SUITE=simulation ARGS="--minutes 120 --seed ${{ github.run_number }}000000"  # new seeds each night
+          - test-long SUITE=simulation ARGS="--minutes 120 --outages --seed ${{ github.run_number }}500000"
           - test-long SUITE=mutations
           - test-long SUITE=faults
           - test-long SUITE=race

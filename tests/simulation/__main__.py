@@ -10,6 +10,7 @@ from tests.simulation.generation import generate_scenario
 from tests.simulation.judge.claims import Violation
 from tests.simulation.play import play
 from tests.simulation.scenario import Scenario
+from tests.simulation.selection import may_reach_outage
 from tests.simulation.shrinking import shrink
 from tests.speed import collect_garbage_rarely
 
@@ -19,6 +20,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=1, help="seed of the first run; each further run adds 1")
     parser.add_argument("--runs", type=int, help="number of runs (default: 100, or no limit with --minutes)")
     parser.add_argument("--minutes", type=float, help="start no run after this much CPU time")
+    parser.add_argument("--outages", action="store_true", help="skip the seeds in which the card meets no hard outage")
     parser.add_argument("--stories", action="store_true", help="also print the runs without a violation")
     parser.add_argument("--keep-going", action="store_true", help="print each violation without shrinking, and go on")
     parser.add_argument("--counts", action="store_true", help="print how often each action and fault has occurred")
@@ -41,7 +43,8 @@ def main() -> int:
     collect_garbage_rarely()
     counts: Counter[str] = Counter()
     simulated_s = 0.0
-    for seed in itertools.islice(itertools.count(options.seed), options.runs or (None if options.minutes else 100)):
+    seeds = (s for s in itertools.count(options.seed) if not options.outages or may_reach_outage(generate_scenario(s)))
+    for seed in itertools.islice(seeds, options.runs or (None if options.minutes else 100)):
         scenario = generate_scenario(seed)
         timeline = play(scenario)
         counts.update(timeline.counts, runs=1, violations=int(bool(timeline.violation)))
