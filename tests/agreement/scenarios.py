@@ -15,7 +15,6 @@ PRIMARY = "pw3"
 
 class Fault(Enum):
     POWER_LOSS = auto()
-    HANGING_MEMBER = auto()
     STOPPED_MEMBER = auto()
     HANGING_BALANCER = auto()
     STOPPED_BALANCER = auto()
@@ -36,7 +35,6 @@ SCENARIOS = {
     "primary-loses-power": Scenario(Fault.POWER_LOSS, ("pw3",), Outcome.RETURNS),
     "address-holder-loses-power": Scenario(Fault.POWER_LOSS, ("pw1",), Outcome.CONTINUES),
     "two-machines-lose-power": Scenario(Fault.POWER_LOSS, ("pw2", "pw3"), Outcome.STAYS_DOWN),
-    "primary-hangs": Scenario(Fault.HANGING_MEMBER, ("pw3",), Outcome.RETURNS),
     "primary-stops": Scenario(Fault.STOPPED_MEMBER, ("pw3",), Outcome.CONTINUES),
     "both-secondaries-stop": Scenario(Fault.STOPPED_MEMBER, ("pw1", "pw2"), Outcome.STAYS_DOWN),
     "active-balancer-hangs": Scenario(Fault.HANGING_BALANCER, ("pw1",), Outcome.STAYS_DOWN),

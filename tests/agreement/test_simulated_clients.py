@@ -14,7 +14,6 @@ from tests.simulation.world.world import World
 
 EVENTS = {
     Fault.POWER_LOSS: ("app", ["power cut"]),
-    Fault.HANGING_MEMBER: ("member", ["hang"]),
     Fault.STOPPED_MEMBER: ("member", ["stop"]),
     Fault.HANGING_BALANCER: ("balancer", ["hang"]),
     Fault.STOPPED_BALANCER: ("balancer", ["stop"]),

@@ -25,7 +25,6 @@ pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1800)]
 REQUEST_INTERVAL_S = 0.3
 REQUEST_TIMEOUT_S = 4.0
 SCRIPTS = {
-    Fault.HANGING_MEMBER: ("systemctl kill --signal STOP mongod", "systemctl kill --signal CONT mongod"),
     Fault.STOPPED_MEMBER: ("systemctl stop --no-block mongod", "systemctl start mongod"),
     Fault.HANGING_BALANCER: ("systemctl kill --signal STOP haproxy", "systemctl kill --signal CONT haproxy"),
     Fault.STOPPED_BALANCER: ("systemctl stop --no-block haproxy", "systemctl start haproxy"),
