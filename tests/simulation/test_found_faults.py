@@ -958,6 +958,11 @@ CASES = {
         [Act("step-down", ""), Fault("dead machine", "app1"), Wait(1), Fault("hang", "app2"), FollowCard()],
         "done: Restart app2",
     ),
+    "a load balancer that the cluster file has lost takes the address back": (
+        Site(admin_servers=("app1", "app2"), has_probe=False),
+        [Fault("power cut", "lb1", duration_s=40), Wait(12), ActCarelessly(), Wait(30), FollowCard()],
+        "can lose 0 application servers",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -18,6 +18,7 @@ from console.cluster.fault_tolerance.machine_loss import (
 from console.cluster.fault_tolerance.reachability import find_broken_links, list_members_receiving_writes
 from console.cluster.fault_tolerance.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.fault_tolerance.takeovers import count_spare_balancers
+from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
 from console.cluster.fault_tolerance.write_concern import (
     count_write_majority,
     explain_unmet_concern,
@@ -167,16 +168,16 @@ def _count_spare_servers(snapshot: Snapshot) -> int:
 
 
 def _are_only_standbys_read(snapshot: Snapshot) -> bool:
-    """The load balancer that has the clients may use other servers than they do."""
+    """The load balancer that has the clients may use other servers than they do. The cluster file may lack it."""
     states = {balancer.health for balancer in snapshot.balancers if not is_standby(snapshot, balancer)}
-    return Health.UNKNOWN in states and Health.UP not in states
+    return (Health.UNKNOWN in states and Health.UP not in states) or is_served_elsewhere(snapshot)
 
 
 def _count_spare_machines(snapshot: Snapshot) -> int:
     """A tier that the cluster file does not have sets no limit."""
     limits = []
     if snapshot.balancers or snapshot.app_servers:
-        limits.append(count_spare_machines_for_service(snapshot))
+        limits.append(0 if _are_only_standbys_read(snapshot) else count_spare_machines_for_service(snapshot))
     if snapshot.replica_set.members:
         limits.append(_count_spare_machines_for_writes(snapshot))
     return min(limits, default=0)
