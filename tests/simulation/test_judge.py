@@ -146,6 +146,14 @@ def test_the_manual_names_each_hidden_fault(sentence: str) -> None:
     assert sentence in " ".join(page.read_text().split())
 
 
+@pytest.mark.parametrize("action", ["start", "restart"])
+def test_a_new_load_balancer_process_is_no_remedy_for_servers_in_maintenance(action: str) -> None:
+    world = make_world([Fault("crash", "lb1")] if action == "start" else [])
+    for server in world.site.list_nodes("app"):
+        intervene(world, "maint", server)
+    assert {name for name, _ in list_remedies(world)} == {"ready"}
+
+
 def test_damaged_data_excuses_only_the_first_start() -> None:
     world = make_world([Fault("crash", "db2"), Fault("damaged data", "db1")])
     assert ("start", "db1") in list_remedies(hide_untried_faults(world))

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.comparison import list_working, settle
 from tests.simulation.judge.exceptions import has_hidden_fault
-from tests.simulation.world.interventions import intervene, list_interventions
+from tests.simulation.world.interventions import copy_server_states, intervene, list_interventions
 from tests.simulation.world.machines import RECOVERY_S
 from tests.simulation.world.world import World
 
@@ -48,6 +48,8 @@ def list_remedies(world: World) -> Iterator[tuple[str, str]]:
     for action, target in list_interventions(world, REMEDIES_BY_ROLE):
         repaired = world.copy()
         intervene(repaired, action, target)
+        if action == "start" and target in world.balancers:
+            copy_server_states(repaired, target)
         if not _has_outage(settle(repaired)):
             yield action, target
 

@@ -47,6 +47,17 @@ def intervene(world: World, action: str, target: str) -> None:
         entry.admin = STATE_BY_ACTION.get(action, entry.admin)
 
 
+def copy_server_states(world: World, target: str) -> None:
+    """As the start of a load balancer does, from a peer that the console can read."""
+    balancer = world.balancers[target]
+    balancer.follow_process(world.nodes)
+    peers = (peer for peer in world.balancers.values() if peer is not balancer and peer.runs_failover)
+    for peer in (peer for peer in peers if peer.node.answer_to_console == "answer"):
+        for key in balancer.entries.keys() & peer.entries.keys():
+            balancer.entries[key].admin = peer.entries[key].admin
+            balancer.entries[key].weight = peer.entries[key].weight
+
+
 def _keep_server_states(world: World, process: Process) -> None:
     """The restart of a load balancer restores them, so it returns no server that an operator has taken out."""
     for balancer in world.balancers.values():
