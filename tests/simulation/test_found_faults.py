@@ -963,6 +963,19 @@ CASES = {
         [Fault("power cut", "lb1", duration_s=40), Wait(12), ActCarelessly(), Wait(30), FollowCard()],
         "can lose 0 application servers",
     ),
+    "the last server has lost its weight while a load balancer was down": (
+        Site(server_count=2),
+        [
+            Act("maint", "app2"),
+            Fault("crash", "lb1"),
+            Wait(6),
+            Fault("dead machine", "app1"),
+            Wait(12),
+            Act("set-weight", "app2", {"weight": "0"}),
+            FollowCard(2),
+        ],
+        "done: Set the weight of app2 to 100",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

@@ -34,7 +34,7 @@ from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
-from console.cluster.repair.detours import list_detours, list_servers_to_add, list_standbys_to_start
+from console.cluster.repair.detours import has_no_weight, list_detours, list_servers_to_add, list_standbys_to_start
 from console.cluster.repair.measured_causes import find_outside_cause, find_wrong_listener, lacks_workers
 from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
@@ -96,7 +96,7 @@ def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
     if candidate.action in ("ready", "set-weight") and any(has_clients(snapshot, b) is not False for b in unread):
         return True
     if candidate.action == "ready":
-        return not any(entry.weight for entry in server.entries)
+        return has_no_weight(server)
     return candidate.action in ("start", "set-weight") and is_out_of_service(server)
 
 

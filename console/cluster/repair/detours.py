@@ -10,7 +10,7 @@ from console.cluster.findings.history import ELECTION_CODE
 from console.cluster.findings.steps import UNREPAIRED_CODE
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
-from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
 
 
@@ -45,11 +45,15 @@ def _lacks_server(finding: Finding, snapshot: Snapshot) -> bool:
     return is_outage and not count_serving_servers(snapshot)
 
 
+def has_no_weight(server: AppServer) -> bool:
+    """The old weights on a load balancer that is down do not count."""
+    return {entry.weight for entry in server.known_pool_entries} == {0}
+
+
 def _list_weights_to_restore(snapshot: Snapshot) -> Iterator[Candidate]:
-    healthy = [server for server in snapshot.app_servers if server.health is Health.UP]
-    weightless = [server for server in healthy if server.entries and not any(e.weight for e in server.entries)]
+    weightless = [server for server in snapshot.app_servers if server.health is Health.UP and has_no_weight(server)]
     for server in weightless[:MAX_PLANNED_NODES]:
-        if (weight := server.entries[0].written_weight) != 0:
+        if (weight := server.known_pool_entries[0].written_weight) != 0:
             yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
 
 
