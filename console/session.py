@@ -484,7 +484,7 @@ class Session(Monitor):
         self.journal_changes.pop(run.id, None)
         outcome, message = await execute(run)
         if self.advisor:
-            step = run.step if outcome is Outcome.PARTIAL and run.stopped_by else None
+            step = run.stopped_after_step
             self.advisor.note_run(
                 run.id, run.plan, outcome, has_service_exited=run.has_service_exited, stopped_after_step=step
             )

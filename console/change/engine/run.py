@@ -76,6 +76,8 @@ class Run:
         self.ended_s: float | None = None
         """By the monotonic clock."""
         self.stopped_by: str | None = None
+        self.stopped_after_step: int | None = None
+        """None unless it has ended between two steps because it was asked to."""
         self.stopped_by_guard = False
         """Service got worse, so it has stopped by itself, or has only returned its server first."""
         self.has_failed_client_proof = False

@@ -224,6 +224,7 @@ class StepRunner:
     async def _stop(self, done: int) -> tuple[Outcome, str]:
         """The run ends between two steps."""
         run = self._run
+        run.stopped_after_step = done
         await self._cluster.record(run, events.RunStopRequested(steps_done=done), reason=run.stopped_by)
         remains = "No changes were made"
         if done:
