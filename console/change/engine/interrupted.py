@@ -68,16 +68,24 @@ def load_stored_plan(state: RunState, cluster: LiveCluster) -> Plan:
         ) from None
     if not restores_pools(plan):
         return plan
-    returned = _list_returned_nodes(state, cluster.journal)
+    returned = _list_returned_nodes(state, cluster.journal) | _list_nodes_returned_by_others(state, cluster)
     return keep_servers_in_service(plan, returned, cluster.poller.snapshot(), cluster.plugins)
 
 
 def _list_returned_nodes(state: RunState, journal: Journal) -> set[str]:
     """Those whose hold another run has ended since this one began, and that no later run has taken out again."""
-    later = (record for record in journal.read_newest(MAX_RECORDS) if record.seq > state.records[0].seq)
+    later = (record for record in journal.read_newest(MAX_RECORDS) if record.at >= state.records[0].at)
     others = (record for record in later if record.may_belong_to(state.cluster) and record.run_id != state.run_id)
     newest = {record.target: record.event for record in others if isinstance(record.event, events.HoldBegun)}
     return {name for name, event in newest.items() if name and isinstance(event, events.HoldEnded)}
+
+
+def _list_nodes_returned_by_others(state: RunState, cluster: LiveCluster) -> set[str]:
+    """Those that a run of another journal has returned to service since this one began."""
+    runs = cluster.sharing.board.list_runs_of_others() if cluster.sharing else []
+    later = (change for run in runs for change in run.all_changes if change.at > state.records[0].at)
+    done = (change.activity for change in later if change.outcome == Outcome.DONE)
+    return {activity.target for activity in done if activity.effect.returns_to_service}
 
 
 async def read_for_proofs(poller: Poller, plan: Plan, *further: Question | None) -> Snapshot:

@@ -1,0 +1,54 @@
+"""A resumed run leaves a server in service that a colleague has returned since the run began."""
+
+from pathlib import Path
+
+import pytest
+
+from console.cluster.snapshot import Admin
+from console.session import Session
+from console.values.outcome import Outcome
+from plugins.memory import world
+from tests.change.action_cases import complete, read_all, start_confirmed
+from tests.change.engine.runs import reach
+from tests.change.sharing.colleagues import CLUSTER, confirm, open_console, take_over
+
+pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
+
+
+async def run_action(session: Session, action: str, target: str) -> None:
+    await complete(session, await session.wait_for_plan(action, target, {}))
+
+
+async def stop_start_of_balancer(folder: Path) -> str:
+    """ann stops `start lb1` while app2 is in maintenance; returns the id of the run."""
+    async with open_console(folder, "ann", failover=True) as ann:
+        await run_action(ann, "maint", "app2")
+        await run_action(ann, "stop", "lb1")
+        run = start_confirmed(ann, await ann.wait_for_plan("start", "lb1", {}))
+        await reach(run, 1)
+        run.stop("ann")
+        await run.wait()
+    assert run.outcome is Outcome.PARTIAL
+    return run.id
+
+
+@pytest.mark.parametrize("resuming_user", ["ann", "bob"])
+@pytest.mark.parametrize(("is_returned", "state"), [(True, Admin.READY), (False, Admin.MAINT)])
+async def test_a_load_balancer_without_a_peer_gets_the_newest_state(
+    tmp_path: Path, resuming_user: str, is_returned: bool, state: Admin
+) -> None:
+    run = await stop_start_of_balancer(tmp_path)
+    if is_returned:
+        async with open_console(tmp_path, "bob", failover=True) as bob:
+            await run_action(bob, "ready", "app2")
+    async with open_console(tmp_path, resuming_user, failover=True) as session:
+        await session.plugins.get_service("lb2").turn("stop")
+        await read_all(session)
+        await session.team.refresh()
+        if resuming_user == "bob":
+            await take_over(session)
+        resumed = session.resume(run, confirm(session, run))
+        await resumed.wait()
+    assert resumed.outcome is Outcome.DONE, resumed.events[-1].message
+    states = world(CLUSTER).balancers["lb1"].admin_states
+    assert {admin for (_, server), admin in states.items() if server == "app2"} == {state}
