@@ -976,6 +976,11 @@ CASES = {
         ],
         "done: Set the weight of app2 to 100",
     ),
+    "a member cannot start, one is stopped, and the console cannot read the third": (
+        Site(shares_machines=True),
+        [Act("stop", "db1"), Fault("console link", "db3"), Wait(12), Fault("damaged data", "db2"), FollowCard(2)],
+        "done: Start db1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

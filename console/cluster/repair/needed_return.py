@@ -1,8 +1,8 @@
 """The node that an operator has taken out, and whose return ends the outage after a second fault.
 
 1. Its role is missing: there is no majority, no load balancer has the clients, or no server is in service.
-2. Another node with that role gives no sign of life, is a member that may be recovering, or is a load balancer that
-   hangs or fails TLS. Otherwise it might only share the fault of the others.
+2. Another node with that role gives no sign of life, is a member that is unseen or may be recovering, or is a load
+   balancer that hangs or fails TLS. Otherwise it might only share the fault of the others.
 3. Its own machine answers.
 
 Example: pw1 is patched, and its load balancer is still out. When pw2 loses power, no load balancer has the clients.
@@ -15,7 +15,9 @@ from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, find_failover_status
 from console.cluster.findings.finding import NextStep, affects_verdict
+from console.cluster.findings.replica_set import find_peers_that_reach_member
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life
+from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.steps import suggest_action
 from console.cluster.repair.suspects import may_be_recovering
 from console.cluster.service.requests import has_failing_client_probe
@@ -44,7 +46,7 @@ def list_needed_returns(snapshot: Snapshot) -> Iterator[NextStep]:
         names = [node.name for node in snapshot.nodes if role in node.roles and not snapshot.is_unused_spare(node)]
         held = [name for name in names if _was_taken_out(snapshot, name)]
         ready = [name for name in held if not _is_lost(snapshot, name) and _can_return(snapshot, name)]
-        if ready and any(_is_lost(snapshot, name) for name in names):
+        if ready and any(_is_lost(snapshot, name) or _is_unseen_member(snapshot, name) for name in names):
             needs_start = role == "balancer" or snapshot.find_planned_stop(ready[0])
             yield suggest_action("start" if needs_start else "ready", ready[0])
 
@@ -67,6 +69,14 @@ def _is_lost(snapshot: Snapshot, name: str) -> bool:
     if balancer is None or balancer.health is not Health.UNKNOWN:
         return False
     return has_clients(snapshot, balancer) is not False and has_failing_client_probe(name, snapshot)
+
+
+def _is_unseen_member(snapshot: Snapshot, name: str) -> bool:
+    """It gives no answer, and no peer reports on it. No finding says then that the majority is lost."""
+    member = snapshot.find_member(name)
+    if member is None or member.health is not Health.UNKNOWN:
+        return False
+    return is_timing_out(member) and not find_peers_that_reach_member(snapshot, member)
 
 
 def _is_untrusted(snapshot: Snapshot, name: str) -> bool:
