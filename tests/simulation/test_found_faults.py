@@ -981,6 +981,19 @@ CASES = {
         [Act("stop", "db1"), Fault("console link", "db3"), Wait(12), Fault("damaged data", "db2"), FollowCard(2)],
         "done: Start db1",
     ),
+    "the old load balancer cannot be read, and lacks the server of its replacement": (
+        Site(server_count=2, balancer_count=1, members="preferred", shares_machines=True),
+        [
+            Fault("console link", "lb1", duration_s=5, after_steps=8),
+            Replace("lb1"),
+            Fault("hang", "app1"),
+            Fault("console link", "lb1"),
+            Wait(12),
+            Replace("lb1"),
+            FollowCard(),
+        ],
+        "can lose 0 application servers",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

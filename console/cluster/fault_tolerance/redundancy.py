@@ -24,7 +24,7 @@ from console.cluster.fault_tolerance.write_concern import (
     explain_unmet_concern,
     measure_write_concern_margin,
 )
-from console.cluster.snapshot import AppServer, FaultTolerance, Health, ReplicaSet, Snapshot
+from console.cluster.snapshot import Admin, AppServer, FaultTolerance, Health, ReplicaSet, Snapshot
 from console.cluster.snapshot.machines import list_shared_machines
 from console.cluster.text import pluralize
 from console.values.identity_cache import cache_by_identity
@@ -160,24 +160,33 @@ def describe_votes(snapshot: Snapshot, after: Quorum) -> str:
 
 def _count_spare_servers(snapshot: Snapshot) -> int:
     """On a shared machine, the loss of a server can move the clients to a standby."""
-    if _are_only_standbys_read(snapshot):
+    if _may_clients_use_other_servers(snapshot):
         return 0
     if list_shared_machines(snapshot.nodes):
         return max(0, min(map(len, list_working_servers(snapshot)), default=0) - 1)
     return max(0, count_serving_servers(snapshot) - 1)
 
 
-def _are_only_standbys_read(snapshot: Snapshot) -> bool:
-    """The load balancer that has the clients may use other servers than they do. The cluster file may lack it."""
-    states = {balancer.health for balancer in snapshot.balancers if not is_standby(snapshot, balancer)}
-    return (Health.UNKNOWN in states and Health.UP not in states) or is_served_elsewhere(snapshot)
+def _may_clients_use_other_servers(snapshot: Snapshot) -> bool:
+    """Their load balancer is not in the cluster file, or it cannot be read and no active peer shows its servers."""
+    active = [balancer for balancer in snapshot.balancers if not is_standby(snapshot, balancer)]
+    has_read_peer = any(balancer.health is Health.UP for balancer in active)
+    unread = (balancer.name for balancer in active if balancer.health is Health.UNKNOWN)
+    return is_served_elsewhere(snapshot) or any(not has_read_peer or _lacked_server(snapshot, name) for name in unread)
+
+
+def _lacked_server(snapshot: Snapshot, balancer: str) -> bool:
+    """When it was last read, it did not use a server that now serves through another load balancer."""
+    entries = [(s.name, entry) for s in snapshot.app_servers for entry in s.entries if entry.balancer == balancer]
+    used = {name for name, entry in entries if entry.admin is Admin.READY and entry.weight}
+    return bool(entries) and any(server.is_serving and server.name not in used for server in snapshot.app_servers)
 
 
 def _count_spare_machines(snapshot: Snapshot) -> int:
     """A tier that the cluster file does not have sets no limit."""
     limits = []
     if snapshot.balancers or snapshot.app_servers:
-        limits.append(0 if _are_only_standbys_read(snapshot) else count_spare_machines_for_service(snapshot))
+        limits.append(0 if _may_clients_use_other_servers(snapshot) else count_spare_machines_for_service(snapshot))
     if snapshot.replica_set.members:
         limits.append(_count_spare_machines_for_writes(snapshot))
     return min(limits, default=0)
