@@ -981,6 +981,26 @@ CASES = {
         [Act("stop", "db1"), Fault("console link", "db3"), Wait(12), Fault("damaged data", "db2"), FollowCard(2)],
         "done: Start db1",
     ),
+    "a load balancer is lost while the card returns a server": (
+        Site(server_count=2),
+        [
+            Act("drain", "app2"),
+            Fault("dead machine", "app1"),
+            Fault("dead machine", "lb1", after_steps=1),
+            FollowCard(3),
+        ],
+        "done: Make app2 ready",
+    ),
+    "a load balancer is silent for a moment while the card returns a server": (
+        Site(server_count=2, balancer_count=1),
+        [
+            Act("drain", "app2"),
+            Fault("dead machine", "app1"),
+            Fault("console link", "lb1", duration_s=5, after_steps=1),
+            FollowCard(3),
+        ],
+        "done: Make app2 ready",
+    ),
     "the old load balancer cannot be read, and lacks the server of its replacement": (
         Site(server_count=2, balancer_count=1, members="preferred", shares_machines=True),
         [

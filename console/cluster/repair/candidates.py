@@ -31,6 +31,7 @@ from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.text import inflect, join_names
 from console.values.reason import ReasonCode, classify
 
+RETURNING_ACTIONS = ("ready", "set-weight", "add-server")
 NETWORK_INSTRUCTION = "check the network to {}, and whether another machine has its virtual address"
 WAIT_FOR_EVIDENCE = Candidate(correction=Correction("wait a few seconds: the console is looking for the cause", ()))
 WAIT_FOR_READS = Candidate(
@@ -110,9 +111,17 @@ def _is_planned_work(finding: Finding, suspects: tuple[str, ...], snapshot: Snap
 
 def _can_help_now(candidate: Candidate, finding: Finding, snapshot: Snapshot, attempts: Attempts) -> bool:
     """A new process would meet the same shortage as the old one."""
-    if candidate.needs_correction or attempts.find_used_up(candidate.action, candidate.target):
+    is_used_up = attempts.find_used_up(candidate.action, candidate.target) is not None
+    if candidate.needs_correction or (is_used_up and not _gets_second_attempt(candidate, snapshot, attempts)):
         return False
     return candidate.action in DETOUR_ACTIONS or not find_shortage(get_evidence(finding, snapshot), (candidate.target,))
+
+
+def _gets_second_attempt(candidate: Candidate, snapshot: Snapshot, attempts: Attempts) -> bool:
+    """The return of a server without a fault may have failed only because a load balancer gave no answer."""
+    has_fault = any(finding.key == (UNREPAIRED_CODE, candidate.target) for finding in snapshot.findings)
+    attempt_count = attempts.list_targets(candidate.action).count(candidate.target)
+    return candidate.action in RETURNING_ACTIONS and not has_fault and attempt_count == 1
 
 
 def _put_correction_first(
