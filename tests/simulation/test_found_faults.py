@@ -981,6 +981,11 @@ CASES = {
         [Act("stop", "db1"), Fault("console link", "db3"), Wait(12), Fault("damaged data", "db2"), FollowCard(2)],
         "done: Start db1",
     ),
+    "the election needs the vote of a locked member": (
+        Site(),
+        [Act("step-down", ""), Fault("hang", "db2"), Wait(6), Fault("backup lock", "db3"), FollowCard()],
+        "Now: release-backup-lock db3",
+    ),
     "a load balancer is lost while the card returns a server": (
         Site(server_count=2),
         [

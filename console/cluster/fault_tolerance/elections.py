@@ -15,10 +15,15 @@ def explain_blocked_election(replica_set: ReplicaSet) -> str:
     """Why no Primary can be elected although a majority is up; empty if one can."""
     if partition := describe_network_partition(replica_set):
         return partition
-    locked = [member.name for member in replica_set.members if member.voting and member.up and member.backup_lock]
-    if locked and replica_set.voters_up - len(locked) < replica_set.majority:
+    if locked := list_needed_locked_voters(replica_set):
         return f"{join_names(locked)} cannot vote while locked for a backup; run `release-backup-lock {locked[0]}`"
     return "" if any(member.electable for member in replica_set.members) else "no member that is up can become Primary"
+
+
+def list_needed_locked_voters(replica_set: ReplicaSet) -> list[str]:
+    """The members that cannot vote during their backup; empty if the others are a majority."""
+    locked = [member.name for member in replica_set.members if member.voting and member.up and member.backup_lock]
+    return locked if replica_set.voters_up - len(locked) < replica_set.majority else []
 
 
 def is_electing(snapshot: Snapshot) -> bool:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from console.cluster.fault_tolerance.elections import list_needed_locked_voters
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
 from console.cluster.fault_tolerance.serving import find_failing_servers, group_by_backend
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
@@ -10,7 +11,7 @@ from console.cluster.findings.history import ELECTION_CODE
 from console.cluster.findings.steps import UNREPAIRED_CODE
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
-from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Finding, Health, ReplicaSet, Severity, Snapshot
 from console.cluster.text import join_names
 
 
@@ -31,13 +32,20 @@ def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot
         for name in _list_former_primaries_first(snapshot):
             outlook = "add all members to the servers' connection string"
             yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
-    has_candidate = any(member.electable and not member.backup_lock for member in snapshot.replica_set.members)
-    has_votes = snapshot.replica_set.voters_up >= snapshot.replica_set.majority
-    if has_votes and not (primary or has_candidate) and get_layer(finding) in DATABASE_LAYERS:
-        for member in (member for member in snapshot.replica_set.members if member.backup_lock and member.priority):
-            yield Candidate("release-backup-lock", member.name, Need.OPTIONAL, remark=" after the backup")
+    if get_layer(finding) in DATABASE_LAYERS:
+        for name in _list_locks_against_election(snapshot.replica_set):
+            yield Candidate("release-backup-lock", name, Need.OPTIONAL, remark=" after the backup")
     if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
         yield from _list_weights_to_restore(snapshot)
+
+
+def _list_locks_against_election(replica_set: ReplicaSet) -> list[str]:
+    """A locked member can neither be elected nor vote. Its release does not help while the majority is down."""
+    if replica_set.primary or replica_set.voters_up < replica_set.majority:
+        return []
+    if any(member.electable and not member.backup_lock for member in replica_set.members):
+        return list_needed_locked_voters(replica_set)
+    return [member.name for member in replica_set.members if member.backup_lock and member.priority]
 
 
 def _lacks_server(finding: Finding, snapshot: Snapshot) -> bool:
