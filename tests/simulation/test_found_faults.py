@@ -981,10 +981,25 @@ CASES = {
         [Act("stop", "db1"), Fault("console link", "db3"), Wait(12), Fault("damaged data", "db2"), FollowCard(2)],
         "done: Start db1",
     ),
+    "the server without a weight is not in the backend that fails": (
+        Site(admin_servers=("app1",)),
+        [Act("set-weight", "app2", {"weight": "0"}), Fault("hang", "app1"), FollowCard()],
+        "done: Restart app1",
+    ),
+    "a weight would restore only one of two backends": (
+        Site(server_count=2, admin_servers=("app1",)),
+        [Act("set-weight", "app2", {"weight": "0"}), Fault("hang", "app1"), FollowCard()],
+        "done: Restart app1",
+    ),
     "the election needs the vote of a locked member": (
         Site(),
         [Act("step-down", ""), Fault("hang", "db2"), Wait(6), Fault("backup lock", "db3"), FollowCard()],
         "Now: release-backup-lock db3",
+    ),
+    "the held server is not in the backend that fails": (
+        Site(shares_machines=True, admin_servers=("app1",)),
+        [Act("stop", "app3"), Fault("dead machine", "app1"), FollowCard()],
+        "Now: check the network",
     ),
     "a load balancer is lost while the card returns a server": (
         Site(server_count=2),

@@ -68,6 +68,12 @@ def count_serving_by_backend(snapshot: Snapshot, without: str = "") -> Mapping[B
     return {key: count - lost[key][without] for key, count in counts.items()}
 
 
+def list_servers_of_empty_backends(snapshot: Snapshot) -> list[AppServer]:
+    """Those of a backend in which no server serves. The return of any other server would not end that outage."""
+    empty = {backend for (_, backend), count in count_serving_by_backend(snapshot).items() if not count}
+    return [server for server in snapshot.app_servers if any(entry.backend in empty for entry in server.entries)]
+
+
 @cache_by_identity
 def group_by_state(servers: tuple[AppServer, ...]) -> Sequence[Sequence[AppServer]]:
     """The servers in groups of the same state and failure domain."""

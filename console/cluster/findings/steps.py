@@ -103,7 +103,7 @@ def suggest_restoring_server(finding: Finding, snapshot: Snapshot) -> NextStep |
     """Put another server of the same backends back into service, or start it; one that an operator holds comes last."""
     held = {hold.target for hold in snapshot.holds}
     broken = {other.subject for other in snapshot.findings if other.code == UNREPAIRED_CODE}
-    peers = (peer for peer in _list_backend_peers(snapshot, finding.subject) if peer.name not in broken)
+    peers = (peer for peer in list_backend_peers(snapshot, finding.subject) if peer.name not in broken)
     others = sorted(peers, key=lambda peer: (peer.name in held, peer.name))
     if finding.severity is Severity.CRITICAL:
         return _suggest_ready_or_start(others, snapshot)
@@ -258,7 +258,7 @@ def list_lost_voters(snapshot: Snapshot) -> list[str]:
     return [m.name for m in snapshot.replica_set.members if m.voting and m.health is not Health.UP]
 
 
-def _list_backend_peers(snapshot: Snapshot, subject: str) -> list[AppServer]:
+def list_backend_peers(snapshot: Snapshot, subject: str) -> list[AppServer]:
     """The other servers in a backend (`lb1/app`), or in the backends of a server."""
     server = snapshot.find_app_server(subject)
     paths = {f"{entry.balancer}/{entry.backend}" for entry in server.entries} if server else {subject}

@@ -4,11 +4,15 @@ from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.elections import list_needed_locked_voters
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
-from console.cluster.fault_tolerance.serving import find_failing_servers, group_by_backend
+from console.cluster.fault_tolerance.serving import (
+    find_failing_servers,
+    group_by_backend,
+    list_servers_of_empty_backends,
+)
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
 from console.cluster.findings.history import ELECTION_CODE
-from console.cluster.findings.steps import UNREPAIRED_CODE
+from console.cluster.findings.steps import UNREPAIRED_CODE, list_backend_peers
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, ReplicaSet, Severity, Snapshot
@@ -36,7 +40,7 @@ def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot
         for name in _list_locks_against_election(snapshot.replica_set):
             yield Candidate("release-backup-lock", name, Need.OPTIONAL, remark=" after the backup")
     if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
-        yield from _list_weights_to_restore(snapshot)
+        yield from _list_weights_to_restore(finding, snapshot)
 
 
 def _list_locks_against_election(replica_set: ReplicaSet) -> list[str]:
@@ -58,8 +62,12 @@ def has_no_weight(server: AppServer) -> bool:
     return {entry.weight for entry in server.known_pool_entries} == {0}
 
 
-def _list_weights_to_restore(snapshot: Snapshot) -> Iterator[Candidate]:
-    weightless = [server for server in snapshot.app_servers if server.health is Health.UP and has_no_weight(server)]
+def _list_weights_to_restore(finding: Finding, snapshot: Snapshot) -> Iterator[Candidate]:
+    """Only in the backends of the finding, or else in one that has no server."""
+    is_about_backend = get_layer(finding) is Layer.POOL
+    servers = list_backend_peers(snapshot, finding.subject) if is_about_backend else []
+    servers = servers or list_servers_of_empty_backends(snapshot)
+    weightless = [server for server in servers if server.health is Health.UP and has_no_weight(server)]
     for server in weightless[:MAX_PLANNED_NODES]:
         if (weight := server.known_pool_entries[0].written_weight) != 0:
             yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
@@ -73,8 +81,10 @@ def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]
     is_fault_shared = any(len(find_failing_servers(pool)) > 1 for pool in group_by_backend(snapshot).values())
     if is_fault_shared or not _lacks_server(finding, snapshot):
         return []
-    names = sorted({f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"})
-    candidates = [Candidate("add-server", name, Need.OPTIONAL) for name in names]
+    missing = {f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"}
+    with_backend = {server.name for server in snapshot.app_servers if server.entries}
+    useless = with_backend - {server.name for server in list_servers_of_empty_backends(snapshot)}
+    candidates = [Candidate("add-server", name, Need.OPTIONAL) for name in sorted(missing - useless)]
     if finding.code == "no-serving-server":
         balancer, backend = finding.subject.split("/", 1)
         unrepaired = {other.subject for other in snapshot.findings if other.code == UNREPAIRED_CODE}

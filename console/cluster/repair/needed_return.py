@@ -4,6 +4,7 @@
 2. Another node with that role gives no sign of life, is a member that is unseen or may be recovering, or is a load
    balancer that hangs or fails TLS. Otherwise it might only share the fault of the others.
 3. Its own machine answers.
+4. A server must be in the backend that lacks one.
 
 Example: pw1 is patched, and its load balancer is still out. When pw2 loses power, no load balancer has the clients.
 Nothing can be repaired on pw2, but `start lb1` ends the outage.
@@ -13,6 +14,7 @@ from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
+from console.cluster.fault_tolerance.serving import list_servers_of_empty_backends
 from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, find_failover_status
 from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.replica_set import find_peers_that_reach_member
@@ -44,6 +46,9 @@ def suggest_needed_return(finding: Finding, snapshot: Snapshot) -> NextStep | No
 def list_needed_returns(snapshot: Snapshot) -> Iterator[NextStep]:
     for role in _list_missing_roles(snapshot):
         names = [node.name for node in snapshot.nodes if role in node.roles and not snapshot.is_unused_spare(node)]
+        if role == "app":
+            needed = {server.name for server in list_servers_of_empty_backends(snapshot)}
+            names = [name for name in names if name in needed or not needed]
         held = [name for name in names if _was_taken_out(snapshot, name)]
         ready = [name for name in held if not _is_lost(snapshot, name) and _can_return(snapshot, name)]
         if ready and any(_is_lost(snapshot, name) or _is_unseen_member(snapshot, name) for name in names):

@@ -12,7 +12,7 @@ from console.cluster.repair.needed_return import list_needed_returns
 from console.cluster.snapshot import Finding, ProbeFailure, Severity, Snapshot
 from console.cluster.snapshot.repair import Repair
 
-RESTORING_ACTIONS = ("start", "ready", "restart", "reload", "move-address", "release-backup-lock")
+RESTORING_ACTIONS = ("start", "ready", "set-weight", "restart", "reload", "move-address", "release-backup-lock")
 
 
 def add_repairs(snapshot: Snapshot, repairs: tuple[Repair, ...]) -> Snapshot:
