@@ -53,10 +53,12 @@ def suggest_start(finding: Finding, snapshot: Snapshot) -> NextStep | None:
 
 
 def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """A start does not help a member that is down for another reason than a closed port or silence."""
+    """A start does not help a member that hangs, or is down for another reason than a closed port or silence."""
     member = snapshot.find_member(finding.subject)
-    is_unusual = member and member.reason and classify(member.reason).code is ReasonCode.OTHER
-    return READ_ERRORS_STEP if is_unusual else None
+    node = snapshot.find_node(finding.subject)
+    code = classify(member.reason).code if member and member.reason else None
+    does_hang = code is ReasonCode.NO_ANSWER and node and node.service_state is ServiceState.RUNNING
+    return READ_ERRORS_STEP if does_hang or code is ReasonCode.OTHER else None
 
 
 def suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
