@@ -136,10 +136,10 @@ def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read(
 
 
 def test_a_member_that_hangs_is_examined_and_not_started() -> None:
-    silent = with_member(calm(), "db3", health=Health.DOWN, reason="no answer within 2 s")
-    assert step(with_node(silent, "db3", service_state=ServiceState.RUNNING), "member-down").view == "logs"
-    unread = with_node(silent, "db3", service_state=ServiceState.UNKNOWN)
-    assert step(unread, "member-down").label == "start mongod on db3"
+    silent = with_member(primary_lost(), "db1", reason="no answer within 2 s")
+    assert step(with_node(silent, "db1", service_state=ServiceState.RUNNING), "member-down").view == "logs"
+    unread = with_node(silent, "db1", service_state=ServiceState.UNKNOWN)
+    assert step(unread, "member-down").label == "start mongod on db1"
 
 
 def test_a_forbidden_service_is_not_offered() -> None:
