@@ -354,5 +354,5 @@ class Monitor:
             yield from report_recording_failure(self.cluster, self.recorder.problem)
 
     def _is_run_dead(self, run: str) -> bool:
-        """Whether the process of a run died on this machine."""
+        """Whether it is a run of this machine that has died, or has left its lease behind."""
         return run in list_crashed_runs(self._state_dir, self.cluster)

@@ -66,7 +66,7 @@ def _read_start_s(pid: int) -> float:
 
 
 def list_crashed_runs(folder: Path, cluster: str) -> tuple[str, ...]:
-    """Runs whose process died while it held the lock on this machine; does not lock the file."""
+    """Runs of this machine that died with the lock, or could not release their lease; does not lock the file."""
     try:
         handle = os.open(locate_lock_file(folder, cluster), os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
     except OSError:

@@ -1034,6 +1034,17 @@ CASES = {
         ],
         "can lose 0 application servers",
     ),
+    "a run has ended without a Primary, and could not release its lease": (
+        Site(server_count=2),
+        [
+            Fault("crash", "db1", after_steps=1),
+            Act("drain", "app1"),
+            Fault("crash", "app2"),
+            Reopen(),
+            FollowCard(),
+        ],
+        "done: Start db1",
+    ),
     "a reload without a standby": (
         Site(balancer_count=1),
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],

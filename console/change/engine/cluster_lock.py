@@ -114,7 +114,10 @@ class ClusterLock:
             await self._lease.release()
         if self._host_lock:
             # Dead runs stay recorded until a lease was acquired: only then are their leases certainly gone.
-            self._host_lock.release(forget_dead=self._lease is not None or self._cluster.lease_store is None)
+            self._host_lock.release(
+                forget_dead=self._lease is not None or self._cluster.lease_store is None,
+                leaves_lease=self._lease is not None and not self._lease.is_released,
+            )
 
     def _describe_confirmed_losses(self) -> str:
         """Rule 2, without an attempt: it would prolong the outage, and leave a claim that blocks the next change."""

@@ -39,6 +39,8 @@ class HeldLease:
     ) -> None:
         self.state = state
         """As it was granted."""
+        self.is_released = False
+        """The set has confirmed the release."""
         self._store = store
         self._claim_id = state.rid
         self._ttl_s = ttl_s
@@ -112,6 +114,7 @@ class HeldLease:
         await asyncio.wait([self._renewals])
         with suppress(Refused, Unclear):
             await self._store.release(self._claim_id)
+            self.is_released = True
 
     async def _keep_renewing(self) -> None:
         """Renew it regularly and whenever its text changes; retry if the set does not answer."""

@@ -1,6 +1,7 @@
 """One change at a time for all consoles with the same state directory: a lock that ends with its process.
 
-The locked file names the run that holds the lock with its process, and runs whose process died while holding it.
+The locked file names the run that holds the lock with its process, and dead runs: their process died while holding
+it, or they have ended and could not release their lease.
 """
 
 import fcntl
@@ -24,7 +25,7 @@ class HostLock(msgspec.Struct):
 
     run_id: str
     crashed_run_ids: tuple[str, ...]
-    """Runs whose process died while holding it: their leases can be taken over."""
+    """The dead runs: their leases can be taken over."""
     _handle: int
 
     @classmethod
@@ -38,7 +39,7 @@ class HostLock(msgspec.Struct):
                 lock = cls(
                     run, tuple(other for other in read_lock_file(handle).get("runs", ()) if other != run), handle
                 )
-                lock._write([*lock.crashed_run_ids, run], change)
+                lock._write([*lock.crashed_run_ids, run], run, change)
             except BlockingIOError:
                 holder = read_lock_file(handle)
                 os.close(handle)
@@ -55,15 +56,21 @@ class HostLock(msgspec.Struct):
         """Whether the file still exists: another console would lock a new one."""
         return os.fstat(self._handle).st_nlink > 0
 
-    def release(self, *, forget_dead: bool) -> None:
-        """Release the lock; unless `forget_dead`, the dead runs stay recorded."""
+    def release(self, *, forget_dead: bool, leaves_lease: bool = False) -> None:
+        """Release the lock; unless `forget_dead`, the dead runs stay recorded.
+
+        A run that leaves its lease behind becomes one of them, so that it does not block the next change from here.
+        """
+        runs = [] if forget_dead else list(self.crashed_run_ids)
+        if leaves_lease:
+            runs.append(self.run_id)
         with suppress(OSError):  # closing the handle releases the lock in any case
-            self._write([] if forget_dead else list(self.crashed_run_ids), "")
+            self._write(runs, "", "")
         os.close(self._handle)
 
-    def _write(self, runs: list[str], change: str) -> None:
+    def _write(self, runs: list[str], holder: str, change: str) -> None:
         description = f"{change} (run {self.run_id}, by {identify_writer()['user.name']})"
-        content = {"runs": runs, "says": description, "run": self.run_id, "process": dict(identify_process())}
+        content = {"runs": runs, "says": description, "run": holder, "process": dict(identify_process())}
         text = json.dumps(content).encode() if runs else b""
         os.pwrite(self._handle, text, 0)
         os.ftruncate(self._handle, len(text))

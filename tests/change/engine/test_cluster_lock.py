@@ -8,6 +8,7 @@ import time
 from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
@@ -17,6 +18,7 @@ from console.change.journal import Journal
 from console.change.journal.host_lock import HostLock, HostLockTaken
 from console.change.model.events import EventKind
 from console.cluster.snapshot import Admin, Lease, SetChange
+from console.ports.protocols import Refused
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
@@ -461,6 +463,18 @@ async def test_the_lease_of_a_run_that_died_here_is_taken_over_without_a_questio
     run = session.start(plan, replace(YES, interactive=True))
     await finish(run)
     assert re.fullmatch(r"lease taken over .* \(run ffff0000\)", run.events[0].message)
+
+
+async def test_a_lease_that_could_not_be_released_blocks_only_other_machines(tmp_path: Path) -> None:
+    async with (
+        memory_session(tmp_path / "one") as (one, _),
+        memory_session(tmp_path / "two", name=one.cluster) as (two, _),
+    ):
+        with patch.object(type(one.lease_store), "release", side_effect=Refused("no Primary")):
+            await finish(one.start(one.make_plan("drain", "app2"), YES))
+        await finish(two.start(two.make_plan("drain", "app1"), YES), Outcome.REFUSED)
+        await finish(one.start(one.make_plan("ready", "app2"), replace(YES, interactive=True)))
+        assert exchange_dead_run(tmp_path / "one", one.cluster) == ()
 
 
 async def test_a_resumed_run_takes_its_own_lease_back_without_a_report(session: Session, world: World) -> None:
