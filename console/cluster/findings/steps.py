@@ -104,7 +104,7 @@ def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep 
 def suggest_restoring_server(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Put another server of the same backends back into service, or start it; one that an operator holds comes last."""
     held = {hold.target for hold in snapshot.holds}
-    broken = {other.subject for other in snapshot.findings if other.code == UNREPAIRED_CODE}
+    broken = list_unrepaired_servers(snapshot)
     peers = (peer for peer in list_backend_peers(snapshot, finding.subject) if peer.name not in broken)
     others = sorted(peers, key=lambda peer: (peer.name in held, peer.name))
     if finding.severity is Severity.CRITICAL:
@@ -254,6 +254,10 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
 def _is_failing(snapshot: Snapshot, name: str) -> bool:
     parts = snapshot.find_app_server(name), snapshot.find_balancer(name), snapshot.find_member(name)
     return any(part and part.health is not Health.UP for part in parts)
+
+
+def list_unrepaired_servers(snapshot: Snapshot) -> set[str]:
+    return {finding.subject for finding in snapshot.findings if finding.code == UNREPAIRED_CODE}
 
 
 def list_lost_voters(snapshot: Snapshot) -> list[str]:

@@ -17,7 +17,7 @@ from console.cluster.fault_tolerance.virtual_addresses import find_failover_stat
 from console.cluster.findings.finding import FINDING_TYPES, REQUEST_LAYERS, NextStep, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.findings.signs_of_life import is_host_silent
-from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters
+from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters, list_unrepaired_servers
 from console.cluster.repair.actions import DETOUR_ACTIONS, list_actions
 from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.candidate import Candidate, Need
@@ -119,7 +119,7 @@ def _can_help_now(candidate: Candidate, finding: Finding, snapshot: Snapshot, at
 
 def _gets_second_attempt(candidate: Candidate, snapshot: Snapshot, attempts: Attempts) -> bool:
     """The return of a server without a fault may have failed only because a load balancer gave no answer."""
-    has_fault = any(finding.key == (UNREPAIRED_CODE, candidate.target) for finding in snapshot.findings)
+    has_fault = candidate.target in list_unrepaired_servers(snapshot)
     attempt_count = attempts.list_targets(candidate.action).count(candidate.target)
     return candidate.action in RETURNING_ACTIONS and not has_fault and attempt_count == 1
 

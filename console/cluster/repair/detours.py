@@ -12,7 +12,7 @@ from console.cluster.fault_tolerance.serving import (
 from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
 from console.cluster.findings.history import ELECTION_CODE
-from console.cluster.findings.steps import UNREPAIRED_CODE, list_backend_peers
+from console.cluster.findings.steps import list_backend_peers, list_unrepaired_servers
 from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, ReplicaSet, Severity, Snapshot
@@ -87,7 +87,7 @@ def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]
     candidates = [Candidate("add-server", name, Need.OPTIONAL) for name in sorted(missing - useless)]
     if finding.code == "no-serving-server":
         balancer, backend = finding.subject.split("/", 1)
-        unrepaired = {other.subject for other in snapshot.findings if other.code == UNREPAIRED_CODE}
+        unrepaired = list_unrepaired_servers(snapshot)
         for server, _ in group_by_backend(snapshot).get((balancer, backend), ()):
             if server.name in unrepaired and server.health is Health.UP:
                 candidates.append(Candidate("ready", server.name, Need.OPTIONAL))
