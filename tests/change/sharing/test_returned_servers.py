@@ -5,18 +5,14 @@ from pathlib import Path
 import pytest
 
 from console.cluster.snapshot import Admin
-from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import world
-from tests.change.action_cases import complete, read_all, start_confirmed
+from tests.change.action_cases import read_all, start_confirmed
+from tests.change.actions.balancers.pair import run_action
 from tests.change.engine.runs import reach
 from tests.change.sharing.colleagues import CLUSTER, confirm, open_console, take_over
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
-
-
-async def run_action(session: Session, action: str, target: str) -> None:
-    await complete(session, await session.wait_for_plan(action, target, {}))
 
 
 async def stop_start_of_balancer(folder: Path) -> str:
