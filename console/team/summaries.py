@@ -34,6 +34,8 @@ class ChangeSummary(Immutable, kw_only=True):
     title: str
     reason: str
     outcome: str
+    has_ended_hold: bool = False
+    """Always false in the documents of version 0.5.0 and earlier."""
 
     @property
     def at(self) -> datetime:
@@ -46,6 +48,11 @@ class ChangeSummary(Immutable, kw_only=True):
     @property
     def activity(self) -> Activity:
         return Activity(self.action, self.target, read_effect(self.effect))
+
+    @property
+    def has_returned_target(self) -> bool:
+        """A `start` that ends no hold leaves its server disabled, so its effect alone does not show this."""
+        return self.has_ended_hold or (self.outcome == Outcome.DONE and self.activity.effect is Effect.READY)
 
 
 def makes_up_for(later: Activity, stopped: Activity) -> bool:

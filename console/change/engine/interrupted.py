@@ -84,8 +84,7 @@ def _list_nodes_returned_by_others(state: RunState, cluster: LiveCluster) -> set
     """Those that a run of another journal has returned to service since this one began."""
     runs = cluster.sharing.board.list_runs_of_others() if cluster.sharing else []
     later = (change for run in runs for change in run.all_changes if change.at > state.records[0].at)
-    done = (change.activity for change in later if change.outcome == Outcome.DONE)
-    return {activity.target for activity in done if activity.effect.returns_to_service}
+    return {change.target for change in later if change.has_returned_target}
 
 
 async def read_for_proofs(poller: Poller, plan: Plan, *further: Question | None) -> Snapshot:

@@ -73,6 +73,7 @@ def _make_line(change: RunState) -> ChangeSummary:
         title=clean(change.title),
         reason=clean(change.reason),
         outcome=str(change.outcome),
+        has_ended_hold=any(isinstance(record.event, events.HoldEnded) for record in change.records),
     )
 
 
