@@ -11,6 +11,7 @@ use POSIX ();
 my $CHUNK_BYTES = 65536;
 my $MAX_FOLLOWED_LINE_BYTES = 1000;
 my $TICK_S = 1 / POSIX::sysconf(POSIX::_SC_CLK_TCK());
+my $MAX_EXIT_CHECK_INTERVAL_S = 1;
 my $KILL_GRACE_PERIOD_S = 5;
 my $LAST_WAIT_S = 15;    # after the end of the session; a sudo that is cut off may count a failed login
 my ($TIMEOUT_STATUS, $NOT_STARTED_STATUS, $NOT_FOUND_STATUS) = (124, 126, 127);
@@ -135,6 +136,8 @@ sub wait_for_pipes {
         vec($writable, fileno $read->{writer}, 1) = 1 if $read->{writer};
         # The signal about the end of a process can arrive just before the wait begins.
         my $left_s = %{ $read->{readers} } || $read->{is_late} ? $read->{due_s} - now() : $TICK_S;
+        my $may_exit = $read->{pid} && !$read->{is_followed};    # while a child of it keeps the pipes open
+        $left_s = $MAX_EXIT_CHECK_INTERVAL_S if $may_exit && $left_s > $MAX_EXIT_CHECK_INTERVAL_S;
         $wait_s = $left_s if !defined $wait_s || $left_s < $wait_s;
     }
     return select($readable, $writable, undef, $wait_s) > 0 ? ($readable, $writable) : ('', '');

@@ -18,6 +18,7 @@ from tests.plugins.support.ssh_daemon import sshd
 from tests.plugins.support.ssh_server import Network
 
 DIFFICULT_TEXT = "one\n'two' \"$HOME\" `id` !! \\n \\\\ %s é\n\n"
+LATE_WRITER = "(while kill -0 $$; do sleep 0.05; done 2>/dev/null; sleep 0.2; echo 7; echo late >&2) & exit 3"
 RUN_ORIGINAL = 'eval "$SSH_ORIGINAL_COMMAND"'
 
 
@@ -119,9 +120,18 @@ async def test_a_bad_fact_spoils_only_itself(network: Network, script: str, dead
 
 @pytest.mark.usefixtures("either_session")
 async def test_a_child_that_writes_after_its_command_does_not_change_the_status(network: Network) -> None:
-    script = "(while kill -0 $$; do sleep 0.05; done 2>/dev/null; sleep 0.2; echo 7; echo late >&2) & exit 3"
     with open_host(network) as host:
-        assert await host.run(["sh", "-c", script]) == Completed(status=3, stdout="7\n", stderr="late\n")
+        assert await host.run(["sh", "-c", LATE_WRITER]) == Completed(status=3, stdout="7\n", stderr="late\n")
+
+
+async def test_the_end_of_a_command_is_noticed_without_its_signal(network: Network) -> None:
+    """The signal has no effect if it arrives just before Perl begins to wait."""
+    blocking = "sigprocmask(SIG_BLOCK, POSIX::SigSet->new(SIGCHLD)); exec $^X, @ARGV"
+    wrapper = network.folder / "perl"
+    wrapper.write_text(f"#!/bin/sh\nexec {shutil.which('perl')} -MPOSIX -e '{blocking}' -- \"$@\"\n")
+    wrapper.chmod(0o755)
+    with open_host(network) as host:
+        assert (await host.run(["sh", "-c", f"sleep 0.1; {LATE_WRITER}"])).status == 3
 
 
 @pytest.mark.usefixtures("either_session")
