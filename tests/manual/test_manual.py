@@ -87,6 +87,7 @@ def test_a_page_is_adapted_to_the_terminal_except_for_its_code() -> None:
         pytest.param("renewing certificates", "renew-a-certificate", id="stems"),
         pytest.param("interrupted change", "resume-a-run", id="glossary"),
         pytest.param("our users get a 502", "read-the-errors/clients-get-502-503-or-504", id="symptom"),
+        pytest.param("add a third web server", "add-a-node", id="task"),
         pytest.param("vip", "move-address", id="words of the finder"),
         pytest.param("member-laggign", "member-lagging", id="misspelt name"),
         pytest.param("set up a webhok", "recording/webhook", id="misspelt word"),
