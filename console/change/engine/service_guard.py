@@ -9,7 +9,8 @@ accepted that harm, or the remaining work restores service. `cluster/service/reg
 3. An announced interruption, such as an election, is tolerated until service has recovered, and at most for
    RECOVERY_TIMEOUT_S. For a moved address, address_guard.py decides much sooner whether clients fail.
 4. A run that only has its node left to return does that, and reports the harm afterwards: the node may be the cure.
-5. A plan that was confirmed as an outage is never stopped.
+5. A plan that was confirmed as an outage is never stopped. So it does not wait until first signs of a fault are
+   confirmed, which would only make the outage longer.
 6. A repair of the replica set, or a harmless plan for a node while no server is healthy, is stopped only if requests
    or writes worked before it, and are now worse.
 7. Failing writes are ignored if the run does not concern the replica set, and has no change left to make.
@@ -205,7 +206,7 @@ class ServiceGuard:
         """
         delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s else 0.0
         due_s = min(began_s, self._effect_s) + delay_s
-        if snapshot.availability.needs_more_readings:
+        if snapshot.availability.needs_more_readings and not is_outage_confirmed(self._run.plan):
             due_s = began_s + FAULT_CONFIRMATION_S
         return bool(self._compare(snapshot)) or time.monotonic() < due_s
 

@@ -240,6 +240,14 @@ async def test_first_signs_of_a_fault_are_watched_for_some_seconds(
     assert measure_duration_s(run) < 7
 
 
+async def test_a_confirmed_outage_does_not_wait_for_its_first_signs(session: Session, world: World) -> None:
+    impact = replace(session.make_plan("drain", "app2").impact, grade=SafetyGrade.UNSAFE)
+    run = start_with_fault(session, world, delay_writes, make_step(), impact=impact)
+    verified = await reach(run, 1, EventKind.STEP_VERIFIED)
+    assert ((await reach(run, 2)).at - verified.at).total_seconds() < 1
+    await finish(run, Outcome.DONE)
+
+
 async def test_a_wait_begins_at_once_because_it_is_watched_too(session: Session, world: World) -> None:
     run = start_with_fault(session, world, delay_writes, make_wait(timeout_s=20.0))
     verified = await reach(run, 1, EventKind.STEP_VERIFIED)
