@@ -168,6 +168,7 @@ def test_a_dead_machine_is_replaced_on_the_screens(site: SmallSite) -> None:
     with ReplacingConsole(site.alice.make_command("watchkeeper")) as console:
         console.enter_sudo_password(SUDO_PASSWORD)
         console.wait_for(r"requests ok.*writes ok")
+        console.read_during(wait_until, "the outage has ended", lambda: is_served_steadily(site))
         with site.make_clients() as clients:
             started_s = time.monotonic()
             console.replace_pw1(site, "pw4")
