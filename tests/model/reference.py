@@ -36,6 +36,7 @@ It imports nothing of the program that it checks, and uses abstract states only.
   holds the virtual address. So only a server that is seen to fail may be stopped then.
 - A change is judged against the present state. A server that gets no clients or fails them all is no loss, and neither
   is a member that is proved to be lost. A faulty last server may be restarted.
+- Without writes, a server that answers may only be waiting for the database, which can return during its restart.
 - All nodes of a machine are lost together, whatever their failure domain is.
 - A node in unknown state may be down, or may be the one that serves: it never counts as remaining capacity, and its
   loss always counts. A state that was read too long ago is unknown.
@@ -365,9 +366,12 @@ def grade_of_stopped_member(state: State, target: int) -> str:
     voters = [number for number, m in enumerate(state.members) if m.votes and not m.newly_added]
     hopes = [number for number in voters if state.members[number].up or state.members[number].stuck]
     grade = grade_of_restarted_member(state, target)
-    has_writes = state.primaries and _left(state, frozenset()).takes_writes
-    is_needed = len(hopes) == len(voters) // 2 + 1 or not has_writes
+    is_needed = len(hopes) == len(voters) // 2 + 1 or not _has_writes(state)
     return "degraded" if grade == "safe" and target in hopes and is_needed else grade
+
+
+def _has_writes(state: State) -> bool:
+    return bool(state.primaries) and _left(state, frozenset()).takes_writes
 
 
 def grade_of_restarted_member(state: State, target: int) -> str:
@@ -399,11 +403,11 @@ def grade_of_restarted_server(state: State, target: int) -> str:
     others = [server for number, server in enumerate(state.servers) if number != target]
     used = [place for place in _list_places(state, target) if gets_clients(place)]
     if state.servers[target].failing or not used:
-        return grade_of_returned_server(state, target)
+        return "degraded" if _is_waiting_last_server(state, target) else grade_of_returned_server(state, target)
     left = min(sum(_serves(other, place.balancer, place.backend) for other in others) for place in used)
     if not left:
         return "unsafe"
-    if _relieves_failing_peer(state, target):
+    if _relieves_failing_peer(state, target) or _is_waiting_last_server(state, target):
         return "degraded"
     return (
         "safe" if left > 1 and all(b.up for b in state.balancers) and not _exposes_domain(state, target) else "degraded"
@@ -412,17 +416,8 @@ def grade_of_restarted_server(state: State, target: int) -> str:
 
 def grade_of_withdrawn_server(state: State, target: int) -> str:
     """As for a restart; but a backend that is left without a ready server cannot recover by itself."""
-    ready_in = [
-        {
-            (place.balancer, place.backend)
-            for place in _list_places(state, n)
-            if place.admin == "ready" and not place.backup
-        }
-        for n in range(len(state.servers))
-    ]
-    is_last = ready_in.pop(target).difference(*ready_in)
     grade = grade_of_restarted_server(state, target)
-    is_missed = is_last or _is_last_hope(state, target) or _relieves_failing_peer(state, target)
+    is_missed = _is_last_server(state, target) or _relieves_failing_peer(state, target)
     return "degraded" if grade == "safe" and is_missed else grade
 
 
@@ -432,6 +427,25 @@ def grade_of_stopped_server(state: State, target: int) -> str:
     is_last = living.pop(target).difference(*living)
     grade = grade_of_withdrawn_server(state, target)
     return "degraded" if grade == "safe" and is_last else grade
+
+
+def _is_waiting_last_server(state: State, target: int) -> bool:
+    """In this model, every server that runs answers its health check, if only with an error."""
+    is_waiting = state.servers[target].running and bool(state.members) and not _has_writes(state)
+    return is_waiting and _is_last_server(state, target)
+
+
+def _is_last_server(state: State, target: int) -> bool:
+    """One of its backends has no other ready server, or none that is seen to live."""
+    ready_in = [
+        {
+            (place.balancer, place.backend)
+            for place in _list_places(state, n)
+            if place.admin == "ready" and not place.backup
+        }
+        for n in range(len(state.servers))
+    ]
+    return bool(ready_in.pop(target).difference(*ready_in)) or _is_last_hope(state, target)
 
 
 def _is_last_hope(state: State, target: int) -> bool:

@@ -77,6 +77,14 @@ def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str
     ]
 
 
+@pytest.mark.parametrize(("primaries", "grade"), [((0,), "safe"), ((), "degraded")])
+def test_the_restart_of_a_last_server_that_may_only_wait_for_writes(primaries: tuple[int, ...], grade: str) -> None:
+    server = S(says="down", places=(Place(balancer="lb1", backend="app", check="down"),))
+    state = State(members=(FULL,) * 3, primaries=primaries, servers=(server,), balancers=(B(),))
+    assert reference.grade_of_restarted_server(state, 0) == grade
+    assert_agreement([state])
+
+
 def test_a_part_of_the_clusters_that_need_a_repair() -> None:
     assert_agreement([*islice(broken_pools(), 0, None, 41), *islice(broken_sets(), 0, None, 17)])
 
