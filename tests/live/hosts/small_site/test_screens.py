@@ -32,7 +32,7 @@ def test_the_screens_during_the_maintenance_of_a_server(site: SmallSite) -> None
     with site.open_console() as console:
         console.wait_until_healthy("pw1-db")
         assert "findings (" not in console.screen
-        expect_finding(console, r"(?s)0 findings, 4 unmet requirements.*status of pw3 +add http-check expect")
+        expect_finding(console, r"(?s)0 findings, 2 unmet requirements.*status \(\+2 more\) +add http-check expect")
 
         form = console.read_form("resize pw1-db")
         assert "GiB" in form
