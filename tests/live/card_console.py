@@ -16,6 +16,7 @@ HEALTHY_TIME_S = 5.0
 REPAIR_TIMEOUT_S = 240.0
 OUTDATED_PLAN = "Ctrl+R"
 OUTDATED_AT_START = "the cluster has changed since this plan was made"
+NOTICE_TO_WAIT = "► Wait"
 GRADE = r" +\S (SAFE|WARNING|DEGRADED)\b"
 NODE_NAME = r"\b(?:app|db|lb|pw)\d\b"
 
@@ -90,9 +91,13 @@ class CardConsole(Console):
             self._open_step(step.then)
 
     def _open_step(self, step: str) -> None:
+        """The card can change just before the key arrives. If the answer is to wait, the operator reads it again."""
         self.type("F")
-        plan = self.wait_for(r"REFUSED|No change needed|\$ watchkeeper .*run ")
+        plan = self.wait_for(rf"REFUSED|No change needed|\$ watchkeeper .*run |{NOTICE_TO_WAIT}")
         print(self.screen, flush=True)
+        if plan[0] == NOTICE_TO_WAIT:
+            self.wait_for(rf"(?s)\A(?!.*{NOTICE_TO_WAIT})")
+            return
         assert plan[0].startswith("$"), self.screen
         if self._run_unless_outdated():
             self.steps.append(step)

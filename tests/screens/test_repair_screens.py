@@ -12,6 +12,7 @@ from console.cluster.repair.attempts import Attempt, Attempts
 from console.cluster.snapshot import Admin, Health, Hold, ServiceState, Snapshot
 from console.cluster.snapshot.evidence import Evidence, Quote
 from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.repair import Repair
 from console.cluster.verdict.next_step import list_faults
 from console.values.outcome import Outcome
 from console.values.reason import describe_timeout
@@ -21,7 +22,7 @@ from tests.cluster.evidence import situations
 from tests.cluster.evidence.situations import one_server_fails
 from tests.cluster.pictures import AT, calm, with_member, with_node
 from tests.screens.approved import Gallery
-from tests.tui.driver import Driver
+from tests.tui.driver import Driver, drive
 from tests.tui.fakes import StillSession, console_on
 
 pytestmark = [pytest.mark.thorough, pytest.mark.usefixtures("fixed_names_and_times")]
@@ -109,3 +110,13 @@ async def test_the_card_names_what_was_measured(name: str, as_approved: Gallery,
     snapshot = MEASURED_SCREENS[name]().explain()
     session = StillSession(replace(snapshot, repairs=(find_repair(snapshot),)))
     await as_approved(console_on(session, tmp_path), name, lambda pilot: pilot.see("Now"))
+
+
+async def test_the_key_for_the_next_step_repeats_an_instruction_to_wait(tmp_path: Path) -> None:
+    snapshot = with_steps(make_unrepaired())
+    wait = Repair(finding=snapshot.repairs[0].finding, instruction="wait until restart app2 has ended")
+    session = StillSession(replace(snapshot, repairs=(wait,)))
+    async with drive(console_on(session, tmp_path), (80, 24)) as pilot:
+        await pilot.see("Now wait until restart app2 has ended")
+        await pilot.press("F")
+        await pilot.see("► Wait until restart app2 has ended")
