@@ -16,7 +16,7 @@ HEALTHY_TIME_S = 5.0
 REPAIR_TIMEOUT_S = 240.0
 OUTDATED_PLAN = "Ctrl+R"
 OUTDATED_AT_START = "the cluster has changed since this plan was made"
-NOTICE_TO_WAIT = "► Wait"
+NOTICE_TO_WAIT = r"► Wait\b"
 GRADE = r" +\S (SAFE|WARNING|DEGRADED)\b"
 NODE_NAME = r"\b(?:app|db|lb|pw)\d\b"
 
@@ -95,7 +95,7 @@ class CardConsole(Console):
         self.type("F")
         plan = self.wait_for(rf"REFUSED|No change needed|\$ watchkeeper .*run |{NOTICE_TO_WAIT}")
         print(self.screen, flush=True)
-        if plan[0] == NOTICE_TO_WAIT:
+        if re.match(NOTICE_TO_WAIT, plan[0]):
             self.wait_for(rf"(?s)\A(?!.*{NOTICE_TO_WAIT})")
             return
         assert plan[0].startswith("$"), self.screen
