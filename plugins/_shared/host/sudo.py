@@ -144,7 +144,7 @@ def _matches_pattern(text: str, pattern: str) -> bool:
     if pattern.startswith("^") and pattern.endswith("$"):
         try:
             return re.fullmatch(pattern, text) is not None
-        except re.error:  # a POSIX expression that Python does not support, such as [[:digit:]]
+        except (re.error, RecursionError, OverflowError):  # a POSIX expression that Python cannot compile
             return False
     wildcards = ESCAPE_PATTERN.sub(lambda match: f"[{match[1]}]" if match[1] in "*?[" else match[1], pattern)
     return fnmatchcase(text, wildcards)

@@ -54,6 +54,8 @@ STOP = "/usr/bin/systemctl stop mongod.service"
         (entry(FREE, r"/usr/bin/systemctl ^start mongod\.service$"), True),
         (entry(FREE, r"^/usr/bin/system.*$"), False),
         (entry(FREE, r"/usr/bin/systemctl ^[$"), True),
+        pytest.param(entry(FREE, f"/usr/bin/systemctl ^{'(' * 2000}$"), True, id="deeply-nested"),
+        (entry(FREE, "/usr/bin/systemctl ^a{99999999999}$"), True),
     ],
 )
 def test_the_last_rule_that_matches_decides_whether_a_password_is_asked_for(rules: str, asks: bool) -> None:
