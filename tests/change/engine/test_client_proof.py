@@ -10,11 +10,12 @@ from unittest.mock import patch
 import pytest
 
 from console.api import Admin, ProbeFailure, ProbeReply, describe_timeout
+from console.change.engine.way_out import suggest_way_out
 from console.session import Session
 from console.system.tasks import TaskOwner
 from console.values.outcome import Outcome
 from plugins.memory import MemoryProbe, MemoryService
-from tests.change.engine.runs import finish, recover_as_person, start_as_person
+from tests.change.engine.runs import finish, read_plan, recover_as_person, start_as_person, stop_after_step
 from tests.change.memory_session import memory_session, open_cluster_file
 from tests.change.repair.site import Site
 
@@ -182,3 +183,22 @@ async def test_a_probe_plugin_that_raises_does_not_fail_a_run(tmp_path: Path) ->
             run = await start_as_person(session, "drain", "app2")
             await finish(run)
         assert "not measured" in run.client_impact.summary
+
+
+@pytest.mark.thorough
+async def test_a_rollback_after_which_clients_fail_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    fail_probe_if(monkeypatch, lambda: "lb1: set server app/app2 state ready" in SITE.world.command_log)
+    async with open_quiet_site(tmp_path) as session:
+        stopped = await stop_after_step(session, 1, "maint", "app2")
+        run = await recover_as_person(session, "undo", stopped)
+        assert "no changes remain, but clients fail (site: HTTP 500)" in await finish(run)
+        assert run.stopped_by_guard
+
+
+async def test_the_way_out_never_takes_a_returned_server_out_again(session: Session) -> None:
+    before = session.snapshot
+    drain = await read_plan(session, "drain", "app2")
+    assert suggest_way_out(drain, before, before) == "`ready app2` reverses the change"
+    await finish(await start_as_person(session, "drain", "app2"))
+    ready = await read_plan(session, "ready", "app2")
+    assert suggest_way_out(ready, session.snapshot, before).startswith("`watchkeeper check`")

@@ -297,3 +297,8 @@ async def test_the_stored_holds_do_not_change_after_the_lease_was_lost(
     assert warning in await finish(run)
     assert "elected" not in last(run)
     assert world.lease_store.holds == {"app2": hold}
+
+
+async def test_the_next_plan_knows_a_hold_without_the_next_background_read(session: Session) -> None:
+    await run_action(session, "drain", "app2")
+    assert [hold.target for hold in session.poller.snapshot().holds] == ["app2"]

@@ -3,9 +3,10 @@
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.failed_nodes import is_member_lost, is_server_useless
-from console.cluster.snapshot import Fault, Health, Probe, ProbeFailure, ServiceState, Traffic
+from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless, is_member_lost, is_server_useless
+from console.cluster.snapshot import Fault, Health, Probe, ProbeFailure, ServiceState, SuccessState, Traffic
 from console.values.reason import describe_timeout
+from tests.cluster.fault_tolerance.test_virtual_addresses import HOLDER, ROUTER, STANDBY, make_snapshot
 from tests.cluster.pictures import calm, with_node
 
 IDLE = {"traffic": Traffic()}
@@ -64,3 +65,17 @@ def test_a_few_errors_need_a_probe_that_agrees_and_not_only_silence(failure: Pro
     entry = replace(server.entries[0], fault=Fault.ERRORS, traffic=Traffic(failed=3))
     silent = replace(server, health=Health.UNKNOWN, reason=describe_timeout(2), entries=(entry,))
     assert is_server_useless(snapshot, silent) is (failure is ProbeFailure.ERROR)
+
+
+@pytest.mark.parametrize(("requests_s", "is_useless"), [(5.0, True), (6.0, False), (None, False)])
+def test_a_load_balancer_that_rejects_new_clients_is_useful_while_old_connections_work(
+    requests_s: float | None, is_useless: bool
+) -> None:
+    """It counts 5 errors a second."""
+    snapshot = make_snapshot(replace(HOLDER, routers=(replace(ROUTER, drops_packets=True),)), STANDBY)
+    requests = replace(snapshot.availability.requests, result=SuccessState.NO)
+    probe = Probe(name="site", failure=ProbeFailure.UNREACHED)
+    snapshot = replace(snapshot, probes=(probe,), availability=replace(snapshot.availability, requests=requests))
+    holder = snapshot.balancers[0]
+    facts = replace(holder.facts, backends=(replace(holder.facts.backends[0], requests_s=requests_s, errors_s=5.0),))
+    assert is_balancer_useless(snapshot, replace(holder, facts=facts)) is is_useless

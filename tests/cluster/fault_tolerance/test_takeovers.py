@@ -16,6 +16,7 @@ from tests.cluster.fault_tolerance.test_virtual_addresses import CALM, HOLDER, R
         ({"lb1": {"check_weights": ()}}, 0, SafetyGrade.DEGRADED),
         ({"lb1": {"other_weight": 30}}, 0, SafetyGrade.DEGRADED),
         ({"lb2": {"effective_priority": 79}}, 1, SafetyGrade.DEGRADED),
+        ({"lb2": {"preempts": False}, "lb3": {"preempts": False}}, 0, SafetyGrade.DEGRADED),
         ({"lb2": {"drops_packets": True}}, 0, SafetyGrade.DEGRADED),
         ({"lb3": {"drops_packets": True}}, 1, SafetyGrade.SAFE),
     ],

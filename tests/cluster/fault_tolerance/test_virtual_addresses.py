@@ -3,6 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
+from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.virtual_addresses import (
     is_balancer_out_of_vip_rotation,
     is_faulty_standby,
@@ -116,3 +117,12 @@ def test_a_cut_off_load_balancer_is_a_standby_only_if_its_peer_alone_has_the_add
     for server in snapshot.app_servers:
         snapshot = with_pools(snapshot, server.name, balancer="lb2", check=Health.DOWN)
     assert is_faulty_standby(snapshot, "lb2") is is_faulty
+
+
+@pytest.mark.parametrize(("held", "answer"), [((ADDRESS, OTHER_ADDRESS), False), ((ADDRESS,), None)])
+def test_an_unread_host_may_have_clients_until_its_peer_holds_every_address(
+    held: tuple[str, ...], answer: bool | None
+) -> None:
+    peer = replace(STANDBY, addresses=(ADDRESS, OTHER_ADDRESS), held_addresses=held)
+    snapshot = make_snapshot(UNREAD, peer)
+    assert has_clients(snapshot, snapshot.balancers[0]) is answer

@@ -12,15 +12,18 @@ from console.cluster.fault_tolerance.simulation import (
     simulate_weight,
 )
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
-from console.cluster.snapshot import Admin, Health, Member, Severity
+from console.cluster.snapshot import Admin, BalancerFacts, Fault, Health, Member, Route, Severity, Traffic
 from tests.cluster.pictures import (
     calm,
     draining,
     empty,
+    failing,
     primary_lost,
     unknown,
+    with_balancer,
     with_member,
     with_members,
+    with_pools,
     with_spare_server,
 )
 from tests.cluster.pictures import with_server as server_with
@@ -155,3 +158,21 @@ def test_the_impact_counts_servers_of_the_smallest_backend() -> None:
         assess_impact(before, drained, tier="app").summary
         == "1 of 2 application servers stays in service in web; no more can be lost"
     )
+
+
+@pytest.mark.parametrize(("failing_servers", "grade"), [(("app1",), SafetyGrade.DEGRADED), ((), SafetyGrade.SAFE)])
+def test_a_server_without_counted_answers_is_no_reserve_while_requests_fail(
+    failing_servers: tuple[str, ...], grade: SafetyGrade
+) -> None:
+    before = with_pools(failing(*failing_servers), "app3", traffic=Traffic(needs_more_readings=True))
+    before = with_pools(before, "app1", fault=None)
+    impact = assess_impact(before, simulate_server_in_maint(before, "app2"))
+    assert impact.grade is grade
+    assert ("no answer of app3 has been counted yet" in impact.summary) is bool(failing_servers)
+
+
+def test_errors_that_have_ended_do_not_make_a_returned_server_a_suspect() -> None:
+    before = with_pools(calm(), "app3", traffic=Traffic(needs_more_readings=True))
+    backend = Route(name="app", fault=Fault.ERRORS, traffic=Traffic(failed=200, is_recovering=True))
+    before = with_balancer(before, "lb1", facts=BalancerFacts(backends=(backend,)))
+    assert assess_impact(before, simulate_server_in_maint(before, "app2")).grade is SafetyGrade.SAFE

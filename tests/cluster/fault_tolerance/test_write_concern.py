@@ -9,10 +9,13 @@ from console.cluster.fault_tolerance.write_concern import (
     _assume_working,
     derive_implicit_write_concern,
     find_write_concern_change,
+    is_concern_unmet_for_unread_primary,
 )
-from console.cluster.snapshot import MemberState, ReplicaSet, WriteConcern
+from console.cluster.snapshot import Health, MemberState, ReplicaSet, WriteConcern
 from console.cluster.views import MemberConfig
 from tests.cluster.pictures import calm, with_member
+
+DB1 = calm().find_member("db1").address
 
 
 def lines(with_data: int, arbiters: int, silent: int = 0) -> tuple[MemberConfig, ...]:
@@ -71,3 +74,16 @@ def test_a_member_that_answers_is_assumed_to_work_only_if_its_state_is_unknown(
     state: MemberState, assumed: MemberState
 ) -> None:
     assert _assume_working(with_member(calm(), "db2", state=state).find_member("db2")).state is assumed
+
+
+@pytest.mark.parametrize(
+    ("reported_primary", "locked", "is_unmet"),
+    [(DB1, ("db2", "db3"), True), (DB1, ("db2",), False), (None, ("db2", "db3"), False)],
+)
+def test_locked_secondaries_block_the_writes_of_an_unread_member_if_it_is_primary_and_needs_them(
+    reported_primary: str | None, locked: tuple[str, ...], is_unmet: bool
+) -> None:
+    snapshot = with_member(calm(), "db1", health=Health.UNKNOWN, state=MemberState.UNKNOWN, writable=False)
+    for name in ("db2", "db3"):
+        snapshot = with_member(snapshot, name, backup_lock=name in locked, believes_primary=reported_primary)
+    assert is_concern_unmet_for_unread_primary(snapshot.replica_set) is is_unmet

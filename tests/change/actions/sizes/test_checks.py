@@ -4,10 +4,12 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.actions.sizes.cache import CacheChange
-from console.change.actions.sizes.checks import check_memory_in_use, check_resize_allowed
+from console.change.actions.sizes.checks import check_cache_of_peer, check_memory_in_use, check_resize_allowed
+from console.cluster.layout import ServiceIdentity
 from console.cluster.sizing import GIB, MIB, MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
 from console.cluster.snapshot import Size
 from tests.cluster.pictures import calm
+from tests.cluster.small_site import make_small_site
 
 MEMBER, SERVER = (calm().find_node(name) for name in ("db2", "app2"))
 ENOUGH_BYTES = 2 * GIB + MONGOD_OVERHEAD_BYTES
@@ -78,3 +80,14 @@ def test_the_smallest_cache_is_a_warning_in_twice_its_size(memory_bytes: int, ca
         replace(MEMBER, size=Size(memory_bytes=8 * GIB)), Size(memory_bytes=memory_bytes), cache
     )
     assert [check.result for check in checks if check.name == "memory for mongod"] == [result]
+
+
+@pytest.mark.parametrize(("memory_bytes", "results"), [(16 * GIB - 1, ["failed"]), (16 * GIB, []), (None, [])])
+def test_only_less_memory_must_be_planned_for_the_member_that_shares_it(
+    memory_bytes: int | None, results: list[str]
+) -> None:
+    site = make_small_site()
+    nodes = (replace(node, service_identity=ServiceIdentity(parts=("all",))) for node in site.nodes)
+    site = replace(site, nodes=tuple(nodes))
+    checks = check_cache_of_peer(site, site.find_node("app1"), Size(cpus=2, memory_bytes=memory_bytes))
+    assert [check.result for check in checks] == results
