@@ -5,4 +5,4 @@ findings and a verdict. `change` makes plans from snapshots and runs them. The f
 snapshots and the events of a run. docs/explanation/architecture.md describes every package.
 """
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
