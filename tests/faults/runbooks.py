@@ -84,7 +84,7 @@ class Killed:
         """The result as one line."""
         kills = f"{len(self.boundaries)} kills at boundaries, {len(self.middles)} in the middle"
         met = ", ".join(f"{self.traffic[name]} {name}" for name in ("requests", "failed", "acknowledged", "lost"))
-        return f"{self.name:<18}{kills}, {self.took_s:.0f} s; {met}"
+        return f"{self.name:<22}{kills}, {self.took_s:.0f} s; {met}"
 
 
 class RunbookKill:
