@@ -98,6 +98,12 @@ class ReplicaSet:
             self.run(member, "replSetStepUp")
         return False
 
+    def is_secondary(self, member: str) -> bool:
+        """An error counts as no, because the first command after a restart can use a connection to the old process."""
+        with suppress(PyMongoError):
+            return self.run(member, "hello")["secondary"]
+        return False
+
     def find_primary(self, but: str = "") -> str:
         return next(name for name in MEMBERS if name != but and self.run(name, "hello")["isWritablePrimary"])
 

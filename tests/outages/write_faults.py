@@ -124,7 +124,7 @@ def set_clock_back(cluster: Cluster) -> None:
     library = cluster.machine.folder / "wrong_clock.so"
     run_program("cc", "-shared", "-fPIC", "-DSHIFT_S=-90", "-o", library, Path(__file__).with_name("wrong_clock.c"))
     cluster.members.restart("db2", f"LD_PRELOAD={library}")
-    assert wait_for(lambda: cluster.members.run("db2", "hello")["secondary"]), "db2 did not return"
+    assert wait_for(lambda: cluster.members.is_secondary("db2")), "db2 did not return"
     right, wrong = (cluster.members.run(name, "hello")["localTime"] for name in ("db1", "db2"))
     assert right - wrong > timedelta(seconds=80), "the clock of db2 is right"
 
