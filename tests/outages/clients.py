@@ -2,6 +2,7 @@
 
 import http.client
 import os
+import random
 import ssl
 import threading
 import time
@@ -102,7 +103,7 @@ def connect_and_write(uri: str) -> str:
 
 
 @contextmanager
-def repeat(send: Callable[[], str], per_second: float) -> Iterator[list[Attempt]]:
+def repeat(send: Callable[[], str], per_second: float, *, at_random_times: bool = False) -> Iterator[list[Attempt]]:
     """Yield a growing list of attempts; like real users, they do not wait for each other."""
     attempts: list[Attempt] = []
     stopped = threading.Event()
@@ -115,7 +116,7 @@ def repeat(send: Callable[[], str], per_second: float) -> Iterator[list[Attempt]
 
     def schedule() -> None:
         futures = []
-        while not stopped.wait(1 / per_second):
+        while not stopped.wait(random.expovariate(per_second) if at_random_times else 1 / per_second):
             futures.append(threads.submit(attempt))
         for future in futures:
             future.result()

@@ -71,9 +71,9 @@ class Cluster:
             return self.use_application()
         return self.send_requests() if self.setup.pool else self.send_writes()
 
-    def repeat(self, send: Callable[[], str], per_second: float) -> list[Attempt]:
+    def repeat(self, send: Callable[[], str], per_second: float, *, at_random_times: bool = False) -> list[Attempt]:
         """Make attempts until the cluster ends."""
-        return self.machine.cleanup.enter_context(clients.repeat(send, per_second))
+        return self.machine.cleanup.enter_context(clients.repeat(send, per_second, at_random_times=at_random_times))
 
     def send_requests(self, paths: Sequence[str] = ("",), timeout_s: float = clients.TIMEOUT_S) -> list[Attempt]:
         """Request these paths in turn at each address of the clients, until the cluster ends."""
@@ -81,12 +81,14 @@ class Cluster:
         send = partial(clients.request, ca_file=self.machine.authority.ca_file, timeout_s=timeout_s)
         return self.repeat(lambda: send(next(urls)), REQUESTS_PER_S)
 
-    def use_application(self) -> list[Attempt]:
+    def use_application(self, *, at_random_times: bool = False) -> list[Attempt]:
         """Write and read in turn through the real application, until the cluster ends."""
         application = self.pool.setup.application
         assert application, "the setup has no real application"
         requests = itertools.cycle(itertools.product(self.pool.urls, ("POST", "GET")))
-        return self.repeat(lambda: application.request(*next(requests)), APPLICATION_REQUESTS_PER_S)
+        return self.repeat(
+            lambda: application.request(*next(requests)), APPLICATION_REQUESTS_PER_S, at_random_times=at_random_times
+        )
 
     def send_writes(self, per_second: float = WRITES_PER_S) -> list[Attempt]:
         """Write until the cluster ends."""

@@ -1,4 +1,8 @@
-"""Moves the Primary with `run step-down` again and again, and counts what the clients of PHP get."""
+"""Moves the Primary with `run step-down` again and again, and counts what the clients of PHP get.
+
+The requests come at random times. A step-down follows a write after a fixed time, so requests at an even pace would
+nearly always miss the few milliseconds without a Primary, or hit them too often.
+"""
 
 import re
 import time
@@ -26,7 +30,7 @@ class StepDowns:
 
     def run(self) -> Result:
         with start_cluster(Setup(PoolSetup(application=self.application), SetSetup())) as cluster:
-            attempts = cluster.use_application()
+            attempts = cluster.use_application(at_random_times=True)
             time.sleep(PAUSE_S)
             periods = [_step_down(cluster) for _ in range(self.count)]
             logs = "".join((cluster.machine.folder / f"{name}.log").read_text() for name in SERVERS)
