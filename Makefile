@@ -68,7 +68,7 @@ test-outages: programs  ## compare the console with what real clients get; ARGS=
 	$(BIN)/python -m tests.outages $(ARGS)
 
 LONG_SUITE.slow := pytest -m slow
-LONG_SUITE.model := tests.model
+LONG_SUITE.model := tests.reference_rules
 LONG_SUITE.simulation := tests.simulation
 LONG_SUITE.mutations := tests.mutations
 LONG_SUITE.faults := tests.faults

@@ -13,7 +13,6 @@ from msgspec.structs import asdict, replace
 from console.cluster.events.changes import ChangeTracker
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.evidence.clues import ClueKind
-from console.cluster.fault_tolerance.downtime import list_downtime_holds
 from console.cluster.findings.console_state import report_recording_failure
 from console.cluster.findings.decisions import correct_advice
 from console.cluster.findings.finding import sort_findings
@@ -22,6 +21,7 @@ from console.cluster.findings.unfinished_runs import UnfinishedChange, report_un
 from console.cluster.history.samples import Sample, make_sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.repair.order import add_repairs
+from console.cluster.routing.downtime import list_downtime_holds
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.activity import Activity

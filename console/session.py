@@ -30,8 +30,6 @@ from console.change.journal.run_state import list_unfinished_runs
 from console.change.journal.self_check import check_journal
 from console.change.journal.store import read_first_version
 from console.change.journal.watch import UnfinishedRunWatch
-from console.change.model.action import DOWNTIME_PARAMETER, Action, ParameterValue, ReverseAction
-from console.change.model.plan import Plan, PlanError
 from console.change.node_shell import ProgramRunner, find_shell_refusal, open_shell
 from console.change.planning.data_wait import FreshDataWaiter, PlanFactory
 from console.change.planning.host_checks import list_questions
@@ -49,6 +47,8 @@ from console.change.runbook.held_servers import read_holding_plans
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.change.sharing.checks import add_team_checks
 from console.change.sharing.sharing import RunSharing
+from console.change.values.action import DOWNTIME_PARAMETER, Action, ParameterValue, ReverseAction
+from console.change.values.plan import Plan, PlanError
 from console.cluster.identity.typed_names import can_take_role
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.activity import Activity, Effect

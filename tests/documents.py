@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterator
 from importlib import import_module
 from pathlib import Path
 
-from console.change.model.action import Parameter
 from console.change.planning.registry import ACTIONS
 from console.change.runbook import schema
+from console.change.values.action import Parameter
 from console.cluster.findings.finding import FINDING_TYPES
 from console.ports.protocols.declaration import CAPABILITIES
 from console.tui.commands import SCREEN_TITLES

@@ -9,8 +9,8 @@ import pytest
 
 from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.proofs import HasAdminState
-from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir

@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Self
 
 from console.change.journal import Journal, events
-from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.findings.unfinished_runs import RECOVERY_ADVICE, has_unfinished_run
 from console.cluster.identity.typed_names import can_take_role
 from console.cluster.removed_nodes import describe_possible_clients, find_reason_to_keep
+from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.text import clean, format_name_suggestion, join_names
 from console.config.balancer_edits import add_balancer

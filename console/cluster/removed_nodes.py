@@ -8,8 +8,8 @@
    nothing can show that, so only its replacement removes it: there, the operator sends its clients elsewhere.
 """
 
-from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life
+from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.snapshot import Health, Node, Snapshot
 
 

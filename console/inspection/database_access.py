@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Mapping
 from itertools import chain, zip_longest
 
-from console.cluster.fault_tolerance.database_access import list_servers_with_clients
+from console.cluster.replication.database_access import list_servers_with_clients
 from console.cluster.snapshot import AppServer, Health, Snapshot
 from console.cluster.snapshot.database_access import AccessQuery, DatabaseAccess
 from console.instances.plugin_instances import PluginInstances

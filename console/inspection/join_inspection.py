@@ -3,8 +3,8 @@
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-from console.cluster.fault_tolerance.installations import list_differences
 from console.cluster.identity.address import is_ip, split
+from console.cluster.installations import list_differences
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import HostTest, Inspection
 from console.cluster.snapshot.preparation import Preparation

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.layout import NodeLine
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Node, Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.questions import MachineQuestion

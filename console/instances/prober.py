@@ -18,8 +18,8 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from console.cluster.service.comparison import has_too_many_failures
-from console.cluster.service.probe_slowdown import ProbeSlowdownDetector
+from console.cluster.availability.comparison import has_too_many_failures
+from console.cluster.availability.probe_slowdown import ProbeSlowdownDetector
 from console.cluster.snapshot import Probe, ProbeFailure, SuccessState, Traffic
 from console.cluster.snapshot.traffic import ErrorPage
 from console.cluster.text import clean

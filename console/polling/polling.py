@@ -9,12 +9,12 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
+from console.cluster.availability.scattered_errors import choose_sample_s
+from console.cluster.availability.visibility import is_only_write_probe_late, list_outdated_nodes
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
-from console.cluster.service.scattered_errors import choose_sample_s
-from console.cluster.service.visibility import is_only_write_probe_late, list_outdated_nodes
 from console.cluster.snapshot import Health, Severity, Snapshot
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View

@@ -19,10 +19,10 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.database_access import find_newest_access, list_broken_paths
+from console.cluster.availability.visibility import is_console_impaired
 from console.cluster.layout import Layout
 from console.cluster.readiness.failures import list_used_nodes
-from console.cluster.service.visibility import is_console_impaired
+from console.cluster.replication.database_access import find_newest_access, list_broken_paths
 from console.cluster.snapshot import Health, Node, ServiceState, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.readiness import RebootReport

@@ -9,10 +9,10 @@ from functools import partial
 
 from msgspec.structs import replace
 
+from console.cluster.availability.meter import MIN_REQUESTS_PER_WINDOW
+from console.cluster.availability.requests import has_too_few_answers
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import get_source_key, is_unanswered
-from console.cluster.service.meter import MIN_REQUESTS_PER_WINDOW
-from console.cluster.service.requests import has_too_few_answers
 from console.cluster.snapshot import Fault, Health, ServiceState, SpareMember, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.installation import Installation

@@ -5,12 +5,12 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.elections import ELECTION_DURATION_S, is_electing, is_switching_primary
 from console.cluster.findings.finding import NextStep, is_tip
 from console.cluster.findings.steps import suggest_action
 from console.cluster.findings.titles import make_explanation, make_title
 from console.cluster.findings.unrepaired_servers import HEALTH_FAULT
 from console.cluster.repair.working_parts import list_working_parts
+from console.cluster.replication.elections import ELECTION_DURATION_S, is_electing, is_switching_primary
 from console.cluster.snapshot import Availability, Finding, ServiceAvailability, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.evidence import Evidence
 from console.cluster.text import inflect, join_names, pluralize

@@ -2,9 +2,9 @@
 
 from typing import NamedTuple
 
-from console.change.model.plan import Plan
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import ACTIONS
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.presentation.impact import list_changed_figures
 

@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 
 from console.change.actions.nodes.proofs import format_size
-from console.cluster.fault_tolerance.installations import list_differences, list_servers_reporting_item
-from console.cluster.fault_tolerance.oplog import get_full_oplog_window_s
 from console.cluster.findings.sync_progress import describe_sync
+from console.cluster.installations import list_differences, list_servers_reporting_item
+from console.cluster.replication.oplog import get_full_oplog_window_s
 from console.cluster.snapshot import (
     AppServer,
     Balancer,

@@ -3,10 +3,10 @@
 from datetime import datetime
 from typing import Any
 
-from console.change.model.client_impact import ClientImpact
-from console.change.model.events import Event
-from console.change.model.plan import Plan
 from console.change.reports.aftercare import PostChangeReport
+from console.change.values.client_impact import ClientImpact
+from console.change.values.events import Event
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.redundancy import Redundancy
 from console.presentation.plans import describe_rollback, present_result
 from console.presentation.preparation import list_instructions

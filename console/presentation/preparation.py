@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot.preparation import Instruction, Preparation
 from console.presentation.lines import Line, Span, wrap
 from console.presentation.rows import StatusLevel

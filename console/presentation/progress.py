@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from console.change.engine.run import Run
-from console.change.model.events import Event, EventKind, join_sentences
-from console.change.model.plan import Plan, Step
+from console.change.values.events import Event, EventKind, join_sentences
+from console.change.values.plan import Plan, Step
 from console.presentation.lines import REMARK_END_COLUMN, Line, Span, capitalize, wrap
 from console.presentation.rows import StatusLevel
 from console.presentation.short_plan import describe_step

@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, predict_machines
 from console.change.runbook.format import (
@@ -18,6 +17,7 @@ from console.change.runbook.operator import RunbookEvent, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import ALL_NODES_KEYWORD
 from console.change.runbook.stage_keys import list_stages
+from console.change.values.action import ParameterValue
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import describe_node
 from console.cluster.text import join_names

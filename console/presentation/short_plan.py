@@ -5,8 +5,8 @@ It never leaves out a failed check, a warning, a step, or what cannot be rolled 
 
 from collections.abc import Iterable, Iterator
 
-from console.change.model.abridged import Abridged, abridge
-from console.change.model.plan import Check, Plan, Step
+from console.change.values.abridged import Abridged, abridge
+from console.change.values.plan import Check, Plan, Step
 from console.cluster.fault_tolerance.whatif import SafetyGrade, describe_members, describe_overload, describe_servers
 from console.cluster.text import pluralize
 from console.presentation.impact import list_changed_figures

@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.oplog import get_full_oplog_window_s
-from console.cluster.fault_tolerance.serving import find_unusual_weights, format_weight
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.history.samples import sum_known_values
+from console.cluster.replication.oplog import get_full_oplog_window_s
+from console.cluster.routing.serving import find_unusual_weights, format_weight
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
 from console.cluster.snapshot.machines import MachineNodes, find_shared_machine, list_machines, list_shared_machines
 from console.cluster.snapshot.outcomes import add_up

@@ -14,7 +14,6 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer, is_present_fault
 from console.cluster.findings.titles import make_title
 from console.cluster.readiness.report import ReadinessRow, assess_readiness, make_takeover_test
@@ -27,6 +26,7 @@ from console.cluster.readiness.results import (
     Result,
 )
 from console.cluster.readiness.takeover_tests import FAILOVER_FIX_BY_CODE, STANDBY_CODE
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 from console.cluster.snapshot.machines import find_machine
 from console.cluster.snapshot.readiness import identify_fault

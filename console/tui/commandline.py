@@ -5,8 +5,8 @@ import shlex
 from collections.abc import Sequence
 
 from console.change.actions.members.promote import PROMOTE_ACTION_NAME
-from console.change.model.action import DOWNTIME_PARAMETER, ParameterValue
 from console.change.planning.registry import ACTIONS, find_action
+from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
 from console.cluster.text import format_name_suggestion
 from console.system.error import OperatorError
 from console.tui.commands import Command, list_commands

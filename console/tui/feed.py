@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from console.change.engine.run import Run
-    from console.change.model.action import ReverseAction
+    from console.change.values.action import ReverseAction
     from console.cluster.events.timeline_entry import TimelineEntry
     from console.cluster.history.samples import Sample
     from console.cluster.incidents.tracker import IncidentTracker

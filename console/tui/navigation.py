@@ -11,7 +11,6 @@ from textual.screen import Screen
 from console.change.actions.members.promote import resolve_promote_alias
 from console.change.actions.nodes.service import is_down
 from console.change.engine.run import Run
-from console.change.model.action import ParameterValue
 from console.change.planning.registry import find_action
 from console.change.replacement.machines import Replacement, define_replacement, require_machine
 from console.change.runbook import Runbook
@@ -19,6 +18,7 @@ from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.library import load_runbook
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import order_for_fewest_elections
+from console.change.values.action import ParameterValue
 from console.cluster.findings.finding import NextStep
 from console.cluster.findings.titles import make_title
 from console.cluster.snapshot import Finding

@@ -11,11 +11,11 @@ from typing import Literal
 from textual.dom import DOMNode
 from textual.signal import Signal
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, StageTask
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.text import clean
 from console.ports.secrets import describe_error
 from console.session import Session

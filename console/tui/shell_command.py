@@ -5,11 +5,11 @@ from collections.abc import Mapping, Sequence
 
 from textual.content import Content
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook import Runbook
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.text import clean
 from console.tui.cluster_options import CLUSTER_CLI_OPTIONS
 from console.tui.widgets import styles

@@ -7,8 +7,8 @@ from console.cluster.snapshot import Admin, Snapshot
 from console.values.immutable import Immutable
 
 if TYPE_CHECKING:
-    from console.change.model.action import ReverseAction
-    from console.change.model.plan import Plan
+    from console.change.values.action import ReverseAction
+    from console.change.values.plan import Plan
 
 LAST_INSTRUCTION = "The end: the lab is restored. Try a, r, o, or :fail app2, then l"
 REPORT_INSTRUCTIONS = {

@@ -17,9 +17,9 @@ from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
-    from console.change.model.action import ParameterValue
     from console.change.runbook import Runbook
     from console.change.runbook.progress import RunbookProgress
+    from console.change.values.action import ParameterValue
     from console.cluster.snapshot import Finding
     from console.config.clusterfile import ClusterFile
     from console.tui.runbook_driver import RunbookDriver

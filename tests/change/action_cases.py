@@ -9,9 +9,9 @@ from importlib.util import find_spec
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan
 from console.change.planning.registry import ACTIONS
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.session import Session
 from console.values.immutable import list_compared_fields

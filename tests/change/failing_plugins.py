@@ -20,8 +20,8 @@ from plugins.memory.members import MEMBERS, to_member_address
 from plugins.probe import URLProbe
 from tests.change.action_cases import read_all
 from tests.change.memory_session import memory_session
-from tests.contract.replay.host import said
-from tests.contract.replay.systemd import UNIT, Systemd
+from tests.contract.fake_vendors.host import said
+from tests.contract.fake_vendors.systemd import UNIT, Systemd
 
 REASON = "no answer within 1 s"
 UNKNOWN = {"health": api.Health.UNKNOWN, "reason": REASON}

@@ -1,6 +1,6 @@
 """The failed checks of a plan as text."""
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 
 
 def refusal(made: Plan) -> str:

@@ -11,12 +11,12 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.actions.nodes.operations import StartOrStopService
-from console.change.model.action import Action
-from console.change.model.operation import Operation, Wait
 from console.change.planning.planner import find_reversal, make_plan
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.runbook.cluster_state import capture_state
+from console.change.values.action import Action
+from console.change.values.operation import Operation, Wait
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.instances.plugin_instances import PluginInstances
@@ -34,7 +34,7 @@ from tests.change.action_cases import (
 )
 from tests.change.memory_session import memory_session
 from tests.faults.state import things_of
-from tests.model.operations import EFFECTS
+from tests.reference_rules.operations import EFFECTS
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
@@ -148,7 +148,7 @@ async def test_the_model_knows_each_operation_that_changes_its_state(
     for step in plan.steps:
         before, snapshot = snapshot, step.op.predict_snapshot(snapshot)
         is_relevant = step.op.causes_election or things_of(before) != things_of(snapshot)
-        assert type(step.op) in EFFECTS or not is_relevant, "add its effect to tests/model/operations.py"
+        assert type(step.op) in EFFECTS or not is_relevant, "add its effect to tests/reference_rules/operations.py"
 
 
 @pytest.mark.thorough

@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 import pytest
 
 from console import api
-from console.change.model.plan import PlanError
 from console.change.planning.registry import ACTIONS, find_action
+from console.change.values.plan import PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.polling.source import RETRY_PERIOD_S
 from console.ports.interface import PROTOCOL_BY_PORT

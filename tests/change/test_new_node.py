@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
 from console.config.clusterfile import ClusterFileError
 from console.session import Session
 from console.values.outcome import Outcome

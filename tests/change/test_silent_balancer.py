@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from console.cluster.fault_tolerance.balancer_clients import has_clients
+from console.cluster.routing.balancer_clients import has_clients
 from console.system.error import OperatorError
 from plugins.memory import cluster_file
 from tests.change.engine.runs import read_plan

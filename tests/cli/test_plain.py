@@ -13,7 +13,7 @@ import pytest
 from console.change.actions.nodes.start import CHOICES_ON_TIMEOUT
 from console.change.engine.run import Confirmation
 from console.change.journal import Journal
-from console.change.model.events import Event, EventKind
+from console.change.values.events import Event, EventKind
 from console.cli.commands.change import ask_step_timeout_choice
 from console.cli.root import root
 from console.session import Session

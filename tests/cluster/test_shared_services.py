@@ -8,7 +8,7 @@ import pytest
 from console.change.actions.nodes.proofs import ServerHealthy
 from console.change.actions.nodes.service import make_stop_step
 from console.change.actions.nodes.shared_service import check_shared_services
-from console.change.model.plan import Check
+from console.change.values.plan import Check
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.services import is_stopped_with

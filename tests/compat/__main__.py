@@ -11,10 +11,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from console import api
-from console.change.model.operation import Operation
-from console.change.model.plan import Plan
-from console.change.model.proof import Proof
 from console.change.planning.plan_storage import encode_plan, index_classes_by_tag
+from console.change.values.operation import Operation
+from console.change.values.plan import Plan
+from console.change.values.proof import Proof
 from console.ports import protocols
 from tests.api_reference import NAMES
 from tests.change.planning.stored_plans import built, plan_with

@@ -12,9 +12,9 @@ import pytest
 
 import console.change
 from console.change.journal import Journal, find_confirmed_plan
-from console.change.model.operation import Operation
-from console.change.model.proof import Proof
 from console.change.planning.plan_storage import decode_plan, encode_plan, index_classes_by_tag
+from console.change.values.operation import Operation
+from console.change.values.proof import Proof
 from tests.compat.compare import lost
 from tests.compat.conftest import RELEASES, list_releases_with, read_released
 from tests.compat.stored_files import stored as records

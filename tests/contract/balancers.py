@@ -32,10 +32,10 @@ from plugins.memory import cluster_file, world
 from plugins.nginx import Nginx
 from plugins.nginx_plus import NginxPlus
 from tests.conftest import RunningLab
+from tests.contract.fake_vendors import dataplane as replayed_dataplane
+from tests.contract.fake_vendors import nginx_plus as replayed_plus
+from tests.contract.fake_vendors.server import replaying
 from tests.contract.nginx_process import installed, nginx_process, nodes_at
-from tests.contract.replay import dataplane as replayed_dataplane
-from tests.contract.replay import nginx_plus as replayed_plus
-from tests.contract.replay.server import replaying
 from tests.contract.subject import Held, case, of
 from tests.live.scheduling import ON_LAB
 

@@ -18,10 +18,10 @@ from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Shells
 from plugins.memory import cluster_file
 from tests.conftest import RunningLab
+from tests.contract.fake_vendors import docker, proxmox, systemd
+from tests.contract.fake_vendors.host import GIB
 from tests.contract.libvirt import CONNECT, virsh
 from tests.contract.podman import NAME, podman
-from tests.contract.replay import docker, proxmox, systemd
-from tests.contract.replay.host import GIB
 from tests.contract.subject import Held, case
 from tests.live.scheduling import ON_LAB
 from tests.plugins.support.http_server import serving

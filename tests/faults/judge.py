@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from console.change.actions.pools.servers import to_backend_server
 from console.change.journal import Record
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Snapshot
 from console.session import Session

@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 from console.change.journal import JournalError
 from console.change.journal.anchor import ANCHOR_FILE as ANCHOR
 from console.change.journal.anchor import HashChainAnchor
-from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import PlanDecodeError
 from console.change.runbook.error import RunbookError
+from console.change.values.plan import PlanError
 from console.config.clusterfile import ClusterFileError
 from console.ports.plugins import PluginError, find_bundled_dir
 from console.ports.protocols import MALFORMED, ShellError
@@ -37,9 +37,9 @@ from plugins.nginx.discovery import ConfigReader as WrittenNginx
 from plugins.nginx.upstreams import ParseError as NginxError
 from plugins.ssh import builtin_config, known_hosts
 from plugins.ssh.known_hosts import read_revoked_keys
-from tests.contract.replay.dataplane import DataPlane
-from tests.contract.replay.nginx_plus import NginxPlus
-from tests.contract.replay.proxmox import Proxmox
+from tests.contract.fake_vendors.dataplane import DataPlane
+from tests.contract.fake_vendors.nginx_plus import NginxPlus
+from tests.contract.fake_vendors.proxmox import Proxmox
 from tests.faults import samples
 from tests.faults.answers import Host, one_damaged
 from tests.faults.near_valid import BSON_VALUES, documents, texts

@@ -10,9 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import ACTIONS
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.session import Session
 from console.values.outcome import Outcome

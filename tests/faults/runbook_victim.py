@@ -14,10 +14,10 @@ from typing import Any
 
 from console import lab
 from console.change.engine.run import Confirmation
-from console.change.model.action import ParameterValue
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
+from console.change.values.action import ParameterValue
 from console.config.clusterfile import ClusterFile
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.ports.plugins import PluginLoader, find_bundled_dir

@@ -19,11 +19,11 @@ from pathlib import Path
 
 from console import lab
 from console.change.journal import JOURNAL_FILE, verify_chain
-from console.change.model.action import ParameterValue
 from console.change.planning.prediction import predict_snapshot
 from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.library import load_runbook
 from console.change.runbook.stage_keys import find_stage_position
+from console.change.values.action import ParameterValue
 from console.cluster.snapshot import Node, ServiceState, Snapshot
 from console.config.clusterfile import ClusterFile
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from console.change.model.action import Parameter
-from console.change.model.plan import PlanError
 from console.change.runbook.progress import list_runbook_runs
 from console.change.runbook.report_reader import read_report
+from console.change.values.action import Parameter
+from console.change.values.plan import PlanError
 from console.cluster.identity.address import split
 from console.cluster.snapshot import Health, ServiceState
 from console.cluster.text import parse_digits

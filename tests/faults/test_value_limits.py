@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 from textual.geometry import Size
 
-from console.change.model.plan import PlanError
 from console.change.planning.registry import ACTIONS, find_action
-from console.cluster.fault_tolerance.candidates import list_candidates
+from console.change.values.plan import PlanError
 from console.cluster.fault_tolerance.redundancy import measure_quorum
+from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Snapshot
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.instances.plugin_instances import PluginInstances
@@ -63,7 +63,7 @@ def test_the_oldest_data_for_a_change() -> None:
 @pytest.mark.parametrize("lag_s", [10.0, 10.1, 30.0, 30.1])
 def test_the_lag_of_a_candidate(lag_s: float) -> None:
     snapshot = with_member(with_member(calm(), "db2", lag_s=lag_s), "db3", lag_s=lag_s)
-    assert {candidate.is_eligible for candidate in list_candidates(snapshot)} == {lag_s <= 10}
+    assert {candidate.is_eligible for candidate in list_successors(snapshot)} == {lag_s <= 10}
     assert bool(list_refusals(snapshot, "step-down", "db1")) == (lag_s > 30)
 
 

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 
 BUSY = "Could not acquire the lease"
 """What is said on a machine so busy that the set did not acknowledge in time: it is no result of a test."""

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir

@@ -1,7 +1,7 @@
 """Reads and changes the replica set of the lab during faults."""
 
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 
 

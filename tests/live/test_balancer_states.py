@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, Health, PoolMember, Severity, Snapshot
 from console.contract.behaviour import poll_until
 from console.lab import programs

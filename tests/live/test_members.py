@@ -7,8 +7,8 @@ import pytest
 
 from console import lab as labs
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
 from console.change.replacement.old_member import describe_special_settings, find_past_settings
+from console.change.values.events import EventKind
 from console.cluster.snapshot import MemberState
 from console.session import Session
 from console.values.outcome import Outcome

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.sender import OperationSender, SendResult
-from console.change.model.operation import Operation
+from console.change.values.operation import Operation
 from console.cluster.snapshot import Health, Snapshot
 from console.session import Session
 from console.values.outcome import Outcome

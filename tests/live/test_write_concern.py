@@ -11,7 +11,7 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from console.cluster.fault_tolerance.write_concern import SET_WRITE_CONCERN_COMMAND, derive_implicit_write_concern
+from console.cluster.replication.write_concern import SET_WRITE_CONCERN_COMMAND, derive_implicit_write_concern
 from console.cluster.views import MemberConfig
 from console.lab import programs
 

@@ -30,7 +30,7 @@ SOURCES = (
     "console/change/actions/members/step_down*.py",
     "console/cluster/fault_tolerance/*.py",
 )
-TESTS = ("tests/change", "tests/cluster", "tests/model", "tests/test_shared_machines.py")
+TESTS = ("tests/change", "tests/cluster", "tests/reference_rules", "tests/test_shared_machines.py")
 IGNORED_TESTS = ("tests/change/journal", "tests/change/runbook", "tests/cluster/test_growth.py")
 """Slow, and about other code."""
 REQUIRED_SHARE = 0.95

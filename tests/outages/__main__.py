@@ -8,7 +8,7 @@ import time
 from tests.guard import guard_this_run
 from tests.outages.cases import DEFAULT_PARTS, list_parts, run_cases
 from tests.outages.results import add_up
-from tests.replays.recorder import RECORD_VARIABLE
+from tests.recorded_faults.recorder import RECORD_VARIABLE
 
 
 def main() -> int:
@@ -20,7 +20,7 @@ def main() -> int:
     parser.add_argument("--minutes", type=float, default=15, help="length of each false-alarm case (default: 15)")
     parser.add_argument("--starts", type=int, default=20, help="consoles in the case `starts` (default: 20)")
     parser.add_argument("--step-downs", type=int, default=20, help="in each case of `step-downs` (default: 20)")
-    parser.add_argument("--record", action="store_true", help="store `repairs` and `false-alarms` in tests/replays")
+    parser.add_argument("--record", action="store_true", help="store `repairs` and `false-alarms` as recorded faults")
     options = parser.parse_args()
     if options.record:
         os.environ[RECORD_VARIABLE] = "1"

@@ -17,7 +17,7 @@ from tests.outages.pool import SERVERS, PoolSetup
 from tests.outages.product import Reading, open_console, run_command
 from tests.outages.replica_set import SetSetup
 from tests.outages.results import Count, Measure, Result
-from tests.replays.recorder import save_recording
+from tests.recorded_faults.recorder import save_recording
 
 FULL = Setup(PoolSetup(), SetSetup(), probes=True)
 POOL = Setup(PoolSetup(), probes=True)

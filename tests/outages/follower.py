@@ -11,7 +11,7 @@ from console.polling.polling import IDLE_METRICS_INTERVAL_S
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.status_json import availability_to_json, finding_to_json
 from console.session import Session
-from tests.replays.recorder import record_console
+from tests.recorded_faults.recorder import record_console
 
 
 def describe(snapshot: Snapshot) -> dict[str, object]:

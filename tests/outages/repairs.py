@@ -27,7 +27,7 @@ from tests.outages.pool import BALANCERS, SERVERS, VIRTUAL_ADDRESS
 from tests.outages.product import Reading, read_timeline, run_command
 from tests.outages.replica_set import MEMBERS
 from tests.outages.results import Count, Measure, Result
-from tests.replays.recorder import record_console, save_recording
+from tests.recorded_faults.recorder import record_console, save_recording
 
 REPAIR_DEADLINE_S = 120.0
 SUCCESS_TIME_S = 2.0

@@ -8,8 +8,8 @@ from contextlib import asynccontextmanager
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session

@@ -10,7 +10,7 @@ from console.contract.behaviour import Behaviour, BehaviourResult, run_behaviour
 from console.contract.node import SERVICE_SUITE, ServiceFixture
 from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Completed
-from tests.contract.replay.host import ReplayHost, said
+from tests.contract.fake_vendors.host import ReplayHost, said
 
 PAGE = Path(__file__).parents[2] / "docs/how-to/write-a-plugin.md"
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.evidence.clues import HostClues
 from console.cluster.snapshot.inspection import Verification
 from console.inspection import kept_clues, stop_inspection

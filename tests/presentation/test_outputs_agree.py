@@ -10,10 +10,10 @@ from msgspec.structs import replace
 from textual.content import Content
 
 from console.change.journal import Record
-from console.change.model.plan import Plan
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import find_action
 from console.change.runbook.cluster_state import capture_state
+from console.change.values.plan import Plan
 from console.cli.output.plan_text import print_plan
 from console.cli.output.tables import print_sections, print_snapshot
 from console.cluster.merging.observation_store import assess_snapshot

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.abridged import Abridged, abridge
 from console.change.planning.plan_storage import decode_plan, encode_plan
+from console.change.values.abridged import Abridged, abridge
 from console.presentation.lines import Line, Span, drop_blank_lines, measure, wrap
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import describe_rollback

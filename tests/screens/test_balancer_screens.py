@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
-from console.change.model.events import Event, EventKind
+from console.change.values.events import Event, EventKind
 from console.cluster.fault_tolerance.simulation import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import ServiceState, Snapshot

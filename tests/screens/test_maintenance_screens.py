@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.actions.maintenance.data_proofs import MemberResynced
 from console.change.engine.run import Confirmation
-from console.change.model.events import Event, EventKind
+from console.change.values.events import Event, EventKind
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import MemberState, ServiceState, Snapshot, SyncProgress
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState

@@ -9,12 +9,12 @@ from typing import Any, cast
 import pytest
 from textual.widgets import Input
 
-from console.change.model.events import Event, EventKind
-from console.change.model.plan import Plan
 from console.change.review.shown_plan import ShownPlan
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import DEFAULT_CHOICES, OperatorChoice, RunbookEvent, StageQuestion, StageTask
+from console.change.values.events import Event, EventKind
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen

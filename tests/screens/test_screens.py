@@ -10,7 +10,7 @@ from textual.widgets import Input
 
 from console.change.engine.run import Confirmation
 from console.change.journal import Journal, JournalIntegrityProblem, VerificationResult
-from console.change.model.events import Event, EventKind
+from console.change.values.events import Event, EventKind
 from console.cluster.snapshot import Admin, Snapshot
 from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen

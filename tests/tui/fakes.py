@@ -11,8 +11,8 @@ from textual.widgets import OptionList
 from console.change.engine.reconcile import StepObservation, observe_steps
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, RunState
-from console.change.model.plan import Plan
 from console.change.runbook.progress import RunbookProgress
+from console.change.values.plan import Plan
 from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Snapshot
 from console.config.clusterfile import ClusterFile

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from console.change.journal import Record
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, StageTask
 from console.change.runbook.progress import RunbookProgress
+from console.change.values.action import ParameterValue
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.tui import runbook_driver as guide
 from tests.tui.records import FixedJournal

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.events import Event, EventKind
 from console.change.reports.aftercare import Baseline
+from console.change.values.events import Event, EventKind
 from console.cluster.snapshot import Admin, Health
 from console.tui.screens.dashboard.running import estimate_drain_time_s
 from console.values.outcome import Outcome

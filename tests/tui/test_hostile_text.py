@@ -10,7 +10,7 @@ from textual.filter import LineFilter
 
 from console.change.engine.run import Confirmation
 from console.change.journal import Record
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.findings import diagnose
 from console.cluster.findings.finding import make_warning, sort_findings
 from console.cluster.snapshot import Snapshot

@@ -12,9 +12,9 @@ from textual import events
 from textual.widgets import Input
 
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
 from console.change.planning.data_wait import MAX_WAIT_S
 from console.change.review.shown_plan import PLAN_EXPIRY_S, ShownPlan
+from console.change.values.plan import Plan
 from console.cli.output.plan_text import print_plan
 from console.cluster.snapshot import Admin, Health, Lease, SetChange, Snapshot
 from console.tui.screens.plan.run import RunScreen

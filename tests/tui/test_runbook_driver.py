@@ -9,11 +9,11 @@ import pytest
 from textual.widgets import Button, Input
 
 from console.change.journal import Journal, JournalError
-from console.change.model.events import EventKind
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import Answer, RunbookEvent
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Approval
 from console.tui.app import Console
 from console.tui.screens.confirm import ConfirmDialog

@@ -7,10 +7,10 @@ import pytest
 from msgspec.structs import replace
 
 from console.api import Health, Reason, ReasonCode, classify
-from console.change.model.plan import Check
 from console.change.planning.plan_storage import encode_plan
+from console.change.values.plan import Check
 from console.cli.common.echo import echo_json
-from console.cluster.fault_tolerance.primary import find_login_refusal
+from console.cluster.replication.primary import find_login_refusal
 from plugins._shared.http.settings import to_request_error
 from plugins.http import make_failed_health_view
 from plugins.memory.views import HEALTH_REASONS

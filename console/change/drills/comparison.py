@@ -7,9 +7,9 @@ from msgspec.structs import replace
 
 from console.change.actions.members import step_down
 from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
-from console.change.model.abridged import Abridged
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.database_access import (
+from console.change.values.abridged import Abridged
+from console.change.values.plan import Plan
+from console.cluster.replication.database_access import (
     find_missing_option,
     find_newest_access,
     group_by_fault,

@@ -13,7 +13,7 @@ from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
 from console.change.engine.client_meter import ignore_measuring_errors
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunExecutor
-from console.change.model.client_impact import ClientImpact, compare_readings, read_service
+from console.change.values.client_impact import ClientImpact, compare_readings, read_service
 from console.ports.capabilities import supports
 from console.ports.protocols import ProbesWritesOnDemand
 from console.system.tasks import TaskOwner, run_together

@@ -20,11 +20,11 @@ from console.change.actions.balancers.operations import StartOrStopFailoverServi
 from console.change.actions.balancers.proofs import FailoverServiceInState
 from console.change.engine.move_watch import MoveWatch
 from console.change.engine.state_keeper import StateKeeper
-from console.change.model.evaluation import evaluate_checks
-from console.change.model.operation import Operation
-from console.change.model.plan import Step
-from console.change.model.proof import ProofResult, is_outdated
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_rivals
+from console.change.values.evaluation import evaluate_checks
+from console.change.values.operation import Operation
+from console.change.values.plan import Step
+from console.change.values.proof import ProofResult, is_outdated
+from console.cluster.routing.virtual_addresses import find_failover_status, list_rivals
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names

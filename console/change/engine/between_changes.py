@@ -15,8 +15,8 @@ from console.change.engine.run import Confirmation, Run, RunRefused
 from console.change.engine.sender import OperationSender
 from console.change.engine.state_keeper import describe_restore
 from console.change.journal import JournalError
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.downtime import is_in_downtime, list_downtime_holds
+from console.change.values.plan import Plan
+from console.cluster.routing.downtime import is_in_downtime, list_downtime_holds
 from console.ports.protocols import Refused, Unclear
 from console.values.outcome import Outcome
 

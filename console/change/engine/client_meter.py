@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Run
 from console.change.engine.slowdown_meter import SlowdownMeter
-from console.change.model.client_impact import ClientImpact, compare_readings, read_service
-from console.cluster.service.requests import explain_impossible_service
+from console.change.values.client_impact import ClientImpact, compare_readings, read_service
+from console.cluster.availability.requests import explain_impossible_service
 from console.cluster.snapshot import Snapshot, SuccessState
 from console.polling.polling import Poller
 from console.system.tasks import TaskOwner, report_failure

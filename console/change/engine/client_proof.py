@@ -24,14 +24,14 @@ from contextlib import suppress
 from itertools import count
 
 from console.change.engine.client_meter import ignore_measuring_errors
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.balancer_clients import has_clients, is_standby
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, is_balancer_out_of_vip_rotation
-from console.cluster.service.comparison import has_too_many_failures
-from console.cluster.service.meter import RATE_WINDOW_S
-from console.cluster.service.requests import MIN_CLIENT_REQUESTS_PER_S
-from console.cluster.service.returned_server import ReturnedServer
-from console.cluster.service.visibility import is_console_impaired
+from console.change.values.plan import Plan
+from console.cluster.availability.comparison import has_too_many_failures
+from console.cluster.availability.meter import RATE_WINDOW_S
+from console.cluster.availability.requests import MIN_CLIENT_REQUESTS_PER_S
+from console.cluster.availability.returned_server import ReturnedServer
+from console.cluster.availability.visibility import is_console_impaired
+from console.cluster.routing.balancer_clients import has_clients, is_standby
+from console.cluster.routing.virtual_addresses import find_failover_status, is_balancer_out_of_vip_rotation
 from console.cluster.snapshot import Health, Probe, Snapshot, SuccessState, Traffic
 from console.cluster.snapshot.questions import ExtraReads
 from console.cluster.text import pluralize

@@ -25,9 +25,9 @@ from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.run import Run, RunRefused
-from console.change.model.plan import Plan
 from console.change.planning.judgement import Judgement
 from console.change.sharing.checks import HOLDS_CHECK_NAME, RUNS_CHECK_NAME
+from console.change.values.plan import Plan
 from console.cluster.text import join_names
 
 

@@ -20,9 +20,9 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.proof_reader import ProofEvaluator
 from console.change.engine.run import Run
 from console.change.engine.wait_progress import WaitProgress
-from console.change.model.plan import Plan
-from console.change.model.proof import ProofResult
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
+from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import clean

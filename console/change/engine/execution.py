@@ -20,11 +20,11 @@ from console.change.engine.run import Run, RunRefused
 from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
 from console.change.journal import JournalError, events
-from console.change.model.events import join_sentences
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.sharing.content import PlanInput
 from console.change.sharing.sharing import RunTakenOver
+from console.change.values.events import join_sentences
+from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import ExtraReads
 from console.ports.secrets import describe_error

@@ -13,8 +13,8 @@ from console.change.engine.priority_holds import end_priority_hold, roll_back_pr
 from console.change.engine.run import Run
 from console.change.journal import events
 from console.change.journal.record import format_user_at_host
-from console.change.model.plan import Plan, PlannedHold
 from console.change.planning.data_wait import MAX_WAIT_S, WAIT_INTERVAL_S
+from console.change.values.plan import Plan, PlannedHold
 from console.cluster.snapshot import Admin, Health, Hold
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.cluster import PlannedStop

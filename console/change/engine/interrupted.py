@@ -28,12 +28,12 @@ from console.change.engine.run import Run, RunRefused
 from console.change.journal import Journal, RunState, events, find_run
 from console.change.journal.past_changes import MAX_RECORDS
 from console.change.journal.record import format_user_at_host
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan, PlanError, describe_blocking_checks
 from console.change.planning.data_wait import MAX_HOST_WAIT_S, has_unread_balancer
 from console.change.planning.host_checks import list_host_inspections
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import InstallationMachineQuestion, Question
 from console.instances.plugin_instances import PluginInstances

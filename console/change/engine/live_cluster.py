@@ -9,9 +9,9 @@ from msgspec import field
 from console.change.engine.run import Run
 from console.change.journal import Journal
 from console.change.journal.events import JournalEvent
-from console.change.model.plan import Plan
 from console.change.planning.data_wait import PlanFactory
 from console.change.sharing.sharing import RunSharing
+from console.change.values.plan import Plan
 from console.config.clusterfile import SafetyTable
 from console.instances.plugin_instances import PluginInstances
 from console.polling.polling import Poller

@@ -19,8 +19,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from itertools import count
 
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
-from console.cluster.service.requests import MIN_CLIENT_REQUESTS_PER_S, affects_clients
+from console.cluster.availability.requests import MIN_CLIENT_REQUESTS_PER_S, affects_clients
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Fault, Route, Snapshot
 from console.instances.prober import Prober, is_conclusive_failure, is_failure_of_site
 from console.polling.polling import Poller

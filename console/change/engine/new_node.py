@@ -5,7 +5,7 @@ import asyncio
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal import events
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.config.clusterfile import ClusterFileError
 from console.config.editing import save_node
 

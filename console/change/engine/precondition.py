@@ -13,9 +13,9 @@ from console.change.engine.recovery_plan import list_rollback_steps
 from console.change.engine.run import Run
 from console.change.engine.service_guard import ServiceGuard
 from console.change.journal import events
-from console.change.model.events import EventKind
-from console.change.model.plan import Check, Step, describe_blocking_checks
 from console.change.planning.judgement import has_impact_ahead, judge_operations
+from console.change.values.events import EventKind
+from console.change.values.plan import Check, Step, describe_blocking_checks
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names

@@ -26,12 +26,12 @@ from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal import RunState
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan, describe_blocking_checks
 from console.change.planning.data_wait import MAX_WAIT_S, depends_on_age, is_refused_by_missing_answers
 from console.change.planning.host_checks import list_questions
 from console.change.planning.judgement import judge_operations
 from console.change.planning.registry import find_action
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan, describe_blocking_checks
 from console.cluster.snapshot import Snapshot
 from console.system.waiting import wait_until
 

@@ -16,8 +16,8 @@ from contextlib import asynccontextmanager
 
 from console.change.actions.members import long_writes
 from console.change.engine.run import Run
-from console.change.model.events import join_sentences
-from console.change.model.plan import Step, make_wait_step
+from console.change.values.events import join_sentences
+from console.change.values.plan import Step, make_wait_step
 from console.cluster.snapshot.open_writes import OpenWrites
 from console.cluster.snapshot.questions import LongWritesQuestion
 from console.polling.polling import Poller

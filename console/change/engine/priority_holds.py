@@ -13,7 +13,7 @@ from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.record import format_user_at_host
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot.cluster import PriorityHold
 from console.ports.capabilities import supports
 from console.ports.protocols import PriorityHoldStore, Refused, Unclear

@@ -4,7 +4,7 @@ import time
 
 from console.change.actions.nodes.failed_start import ServiceExitDetector
 from console.change.engine.live_cluster import LiveCluster
-from console.change.model.proof import Proof, ProofResult
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.polling.inspector import VERIFICATION_READ_INTERVAL_S
 from console.ports.secrets import hide_secrets

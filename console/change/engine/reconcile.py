@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from enum import StrEnum
 
-from console.change.model.plan import Plan, Step
+from console.change.values.plan import Plan, Step
 from console.cluster.snapshot import Snapshot
 from console.values.immutable import Immutable
 

@@ -8,12 +8,12 @@ from console.change.actions.pools.down_balancers import drop_pools_of_skipped_ba
 from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
 from console.change.engine.reconcile import StepObservation, find_resume_step, find_rollback_blocker
 from console.change.journal import RunState, events
-from console.change.model.plan import Check, Plan, Step, merge_checks
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.judgement import Judgement, judge_operations
 from console.change.planning.planner import add_commands
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
+from console.change.values.plan import Check, Plan, Step, merge_checks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.instances.plugin_instances import PluginInstances

@@ -6,10 +6,10 @@ from console.change.actions.pools.traffic_notes import (
     describe_reduced_share,
     find_returned_server,
 )
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.balancer_clients import has_clients
-from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
+from console.change.values.plan import Plan
 from console.cluster.remaining_traffic import describe_remaining_requests, gets_unwanted_requests
+from console.cluster.routing.balancer_clients import has_clients
+from console.cluster.routing.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import list_service_nodes

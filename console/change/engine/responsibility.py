@@ -10,8 +10,8 @@ Invariant: in doubt, it can. These are the exceptions:
 Example: db4 is in its initial sync when all servers begin to fail. By rule 1 the run is not rolled back.
 """
 
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.balancer_clients import is_standby
+from console.change.values.plan import Plan
+from console.cluster.routing.balancer_clients import is_standby
 from console.cluster.snapshot import MemberState, ProbeFailure, Snapshot, SuccessState
 
 STATES_WITH_CLIENTS = (MemberState.PRIMARY, MemberState.SECONDARY)

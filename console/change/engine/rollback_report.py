@@ -2,9 +2,9 @@
 
 from functools import reduce
 
-from console.change.model.events import join_sentences
-from console.change.model.plan import Plan
-from console.change.model.proof import ProofResult
+from console.change.values.events import join_sentences
+from console.change.values.plan import Plan
+from console.change.values.proof import ProofResult
 
 
 class RollbackReport:

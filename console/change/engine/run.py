@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.change.model.client_impact import ClientImpact
-from console.change.model.events import Event, EventKind
-from console.change.model.plan import Plan
+from console.change.values.client_impact import ClientImpact
+from console.change.values.events import Event, EventKind
+from console.change.values.plan import Plan
 from console.ports.secrets import describe_error
 from console.system.tasks import TaskOwner, report_failure
 from console.values.immutable import Immutable

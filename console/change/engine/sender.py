@@ -8,9 +8,9 @@ from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.journal import events
-from console.change.model.events import EventKind
-from console.change.model.operation import Operation
 from console.change.sharing.sharing import RunTakenOver
+from console.change.values.events import EventKind
+from console.change.values.operation import Operation
 from console.ports.protocols import Refused, Unclear
 from console.ports.secrets import describe_error, hide_secrets
 from console.values.immutable import Immutable

@@ -28,12 +28,12 @@ from console.change.actions.nodes.service import is_down
 from console.change.engine.address_guard import AddressGuard
 from console.change.engine.responsibility import can_have_caused_failure
 from console.change.engine.run import Run
-from console.change.model.operation import Operation
-from console.change.model.plan import Plan, Step
 from console.change.planning.registry import find_action
+from console.change.values.operation import Operation
+from console.change.values.plan import Plan, Step
+from console.cluster.availability.regression import ServiceOutcomes, list_regressions
+from console.cluster.availability.returned_server import ReturnedServer
 from console.cluster.fault_tolerance.whatif import SafetyGrade
-from console.cluster.service.regression import ServiceOutcomes, list_regressions
-from console.cluster.service.returned_server import ReturnedServer
 from console.cluster.snapshot import Admin, Snapshot, SuccessState
 from console.cluster.snapshot.services import list_service_nodes
 from console.polling.polling import Poller

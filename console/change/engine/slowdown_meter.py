@@ -7,9 +7,9 @@
 Example: pages took 70 ms, and take 2 s while a copy fills the line. From the fifth such reading on, that is reported.
 """
 
-from console.change.model.client_impact import SlowPeriod
-from console.cluster.service.counters import ROUNDING_ERROR_MS, count_between, have_counters_fallen
-from console.cluster.service.meter import MAX_WINDOW_S, MIN_REQUESTS_PER_WINDOW
+from console.change.values.client_impact import SlowPeriod
+from console.cluster.availability.counters import ROUNDING_ERROR_MS, count_between, have_counters_fallen
+from console.cluster.availability.meter import MAX_WINDOW_S, MIN_REQUESTS_PER_WINDOW
 from console.cluster.snapshot import Probe, Route, Snapshot, Traffic
 from console.cluster.snapshot.outcomes import join_periods
 

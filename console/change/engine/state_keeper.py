@@ -18,7 +18,7 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender, SendResult
 from console.change.journal import JournalError
-from console.change.model.operation import Operation
+from console.change.values.operation import Operation
 from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.text import join_names
 from console.system.tasks import TaskOwner

@@ -43,13 +43,13 @@ from console.change.engine.state_keeper import StateKeeper
 from console.change.engine.wait_progress import WaitProgress
 from console.change.engine.way_out import suggest_way_out
 from console.change.journal import events
-from console.change.model.action import DOWNTIME_PARAMETER
-from console.change.model.events import EventKind, join_sentences
-from console.change.model.operation import Operation
-from console.change.model.plan import Detour, Step
-from console.change.model.proof import Proof, ProofResult
+from console.change.values.action import DOWNTIME_PARAMETER
+from console.change.values.events import EventKind, join_sentences
+from console.change.values.operation import Operation
+from console.change.values.plan import Detour, Step
+from console.change.values.proof import Proof, ProofResult
+from console.cluster.availability.returned_server import ReturnedServer
 from console.cluster.repair.own_faults import find_own_fault
-from console.cluster.service.returned_server import ReturnedServer
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.system.waiting import wait_until

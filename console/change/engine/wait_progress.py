@@ -5,7 +5,7 @@ import time
 from math import inf
 
 from console.change.engine.run import Run
-from console.change.model.proof import ProofResult
+from console.change.values.proof import ProofResult
 
 REPORT_INTERVAL_S = 10.0
 FIGURES_PATTERN = re.compile(r"(\b\d[\d.]*\s*\S*\s*)+")

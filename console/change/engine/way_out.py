@@ -2,9 +2,9 @@
 
 from console.change.actions.balancers.handover import can_hand_over_addresses
 from console.change.engine.responsibility import can_have_caused_failure
-from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
+from console.change.values.plan import Plan
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Snapshot
 
 CHECK_HINT = "`watchkeeper check` shows the cause and the next step"

@@ -7,10 +7,10 @@ from typing import TypeVar
 from msgspec.structs import replace
 
 from console.change.actions.sizes.cache import needs_separate_cache_resize
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.host_checks import list_host_inspections, list_questions
 from console.change.planning.registry import find_action
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect

@@ -17,16 +17,16 @@ from msgspec.structs import replace
 from console.change.actions.nodes.installation_checks import check_same_files
 from console.change.actions.pools.checks import check_capacity, check_health
 from console.change.actions.pools.down_balancers import find_skipped_balancers
-from console.change.model.action import DOWNTIME_PARAMETER
-from console.change.model.operation import Operation
-from console.change.model.plan import Check, Plan, merge_checks
-from console.cluster.fault_tolerance.downtime import (
+from console.change.values.action import DOWNTIME_PARAMETER
+from console.change.values.operation import Operation
+from console.change.values.plan import Check, Plan, merge_checks
+from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.routing.downtime import (
     has_server_in_regular_service,
     is_in_downtime,
     list_downtime_holds,
     may_be_in_unread_downtime,
 )
-from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names

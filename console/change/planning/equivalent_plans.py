@@ -32,13 +32,13 @@ from console.change.actions.pools.checks import check_health
 from console.change.actions.pools.operations import SetAdminState, SetWeights
 from console.change.actions.pools.proofs import find_pool_member
 from console.change.actions.pools.servers import to_backend_server
-from console.change.model.action import ParameterValue, select_downtime_mark
-from console.change.model.operation import Operation
-from console.change.model.plan import Check, Plan
 from console.change.planning.data_wait import PlanFactory
-from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
+from console.change.values.action import ParameterValue, select_downtime_mark
+from console.change.values.operation import Operation
+from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.replication.reachability import is_seen_up
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Snapshot
 from console.cluster.snapshot.services import is_shut_down, list_service_nodes
 from console.values.immutable import Immutable

@@ -5,8 +5,8 @@ from console.change.actions.members.dependent_clients import list_client_questio
 from console.change.actions.members.long_writes import find_step_down
 from console.change.actions.nodes.checks import check_inspections, list_step_inspections
 from console.change.actions.nodes.shared_service import check_shared_services
-from console.change.model.plan import Check, Plan, merge_checks
 from console.change.planning.registry import find_action
+from console.change.values.plan import Check, Plan, merge_checks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import (

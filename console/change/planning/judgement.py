@@ -26,14 +26,14 @@ from console.change.actions.nodes.proofs import ServerHealthy
 from console.change.actions.nodes.shared_service import list_work
 from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
 from console.change.journal.record import format_user_at_host
-from console.change.model.operation import Operation
-from console.change.model.plan import Check, Plan, PlanError, PlannedHold, Step, merge_checks
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.equivalent_plans import EquivalentPlanner
-from console.cluster.fault_tolerance.candidates import ignore_transient_lag
+from console.change.values.operation import Operation
+from console.change.values.plan import Check, Plan, PlanError, PlannedHold, Step, merge_checks
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_node_started
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact, find_worst_impact
+from console.cluster.replication.successors import ignore_transient_lag
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
 from console.values.immutable import Immutable
 

@@ -17,12 +17,12 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.failed_nodes import is_health_check_unanswered
 from console.cluster.fault_tolerance.redundancy import measure_quorum
-from console.cluster.fault_tolerance.serving import ServerEntry, find_failing_servers, find_fault, group_by_backend
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.repair.suspects import may_be_recovering
+from console.cluster.routing.serving import ServerEntry, find_failing_servers, find_fault, group_by_backend
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot.activity import read_effect
 from console.values.immutable import Immutable
 

@@ -16,8 +16,6 @@ from console.change.actions.pools.down_balancers import drop_pools_of_skipped_ba
 from console.change.actions.pools.ended_sessions import warn_of_ended_sessions
 from console.change.actions.pools.traffic_notes import list_kept_connection_notes
 from console.change.journal.record import format_user_at_host
-from console.change.model.action import ParameterValue, ReverseAction
-from console.change.model.plan import Check, Plan, PlanError, PlannedHold
 from console.change.planning.downtime import apply_downtime_rules
 from console.change.planning.host_checks import add_host_checks
 from console.change.planning.lasting_stops import grade_later_harm
@@ -25,6 +23,8 @@ from console.change.planning.other_roles import suggest_node_of_same_machine
 from console.change.planning.registry import find_action
 from console.change.planning.running_syncs import check_running_syncs
 from console.change.planning.unread import check_unread_data
+from console.change.values.action import ParameterValue, ReverseAction
+from console.change.values.plan import Check, Plan, PlanError, PlannedHold
 from console.cluster.identity.servers import find_servers_on_same_host
 from console.cluster.remaining_traffic import describe_hold
 from console.cluster.repair.own_faults import find_own_fault

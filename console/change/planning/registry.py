@@ -21,8 +21,8 @@ from console.change.actions.members import (
 from console.change.actions.nodes import reload, start, stop
 from console.change.actions.pools import add_server, drain, maint, ready, remove_server, set_weight
 from console.change.actions.sizes import resize
-from console.change.model.action import Action
-from console.change.model.plan import PlanError
+from console.change.values.action import Action
+from console.change.values.plan import PlanError
 from console.cluster.text import format_name_suggestion
 
 ACTIONS: tuple[Action, ...] = (

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from console.change.actions.maintenance.operations import ResizeOplog, SetCompatibilityVersion
 from console.change.actions.members.operations import ForceReconfigure, Reconfigure, StepDown
 from console.change.actions.nodes.operations import Resize
-from console.change.model.operation import Operation
-from console.change.model.plan import Check, Plan
+from console.change.values.operation import Operation
+from console.change.values.plan import Check, Plan
 from console.cluster.findings.sync_progress import is_syncing
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.services import list_service_nodes

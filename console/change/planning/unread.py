@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from console.change.actions.nodes.installation_checks import EFFECTS_THAT_ADD_TRAFFIC
 from console.change.actions.pools.down_balancers import list_backend_servers
 from console.change.actions.pools.proofs import find_pool_member
-from console.change.model.plan import Check, Plan
+from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import Health, Member, Snapshot
 from console.values.freshness import NOT_READ_YET_REASON
 from console.values.reason import CONNECTION_FAILURES, Reason, ReasonCode, classify

@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from console.change.journal import JournalError
 from console.change.journal.past_changes import read_newest_records
 from console.change.journal.run_state import list_begun_runs
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Check, Plan
 from console.change.planning.data_wait import assume_fresh
 from console.change.planning.planner import make_plan
 from console.change.repair.search import RepairSearch
 from console.change.review.required_confirmation import find_required_confirmation
 from console.change.sharing.checks import add_team_checks
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Check, Plan
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts

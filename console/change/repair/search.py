@@ -12,16 +12,16 @@ is the fix of that check, and then the start. Once the folder exists, the step i
 from msgspec.structs import replace
 
 from console.change.actions.nodes.checks import HOST_FIX, check_inspections
-from console.change.model.plan import Check, Plan, PlanError
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.host_checks import list_host_inspections, list_questions
 from console.change.repair.last_resorts import list_last_resorts
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.format import Runbook
+from console.change.values.plan import Check, Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.repair.attempts import Attempts
-from console.cluster.repair.candidate import Candidate, Need
-from console.cluster.repair.candidates import list_candidates
+from console.cluster.repair.possible_step import Need, PossibleStep
+from console.cluster.repair.possible_steps import list_possible_steps
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.questions import Question
 from console.cluster.snapshot.repair import Repair
@@ -45,10 +45,10 @@ class RepairSearch:
 
     def find_repair(self) -> Repair | None:
         """None if no action applies, and the finding has an instruction of its own."""
-        candidates = list_candidates(self._finding, self._snapshot, self._attempts)
+        candidates = list_possible_steps(self._finding, self._snapshot, self._attempts)
         return next(filter(None, map(self._accept, candidates)), None)
 
-    def _accept(self, candidate: Candidate) -> Repair | None:
+    def _accept(self, candidate: PossibleStep) -> Repair | None:
         """A plan whose checks still wait for a host keeps its place, so that the step does not jump."""
         repair = self._make_repair(candidate)
         if not candidate.action:
@@ -63,7 +63,7 @@ class RepairSearch:
             return repair
         return replace(repair, grade=_describe_grade(plan)) if plan.steps and not plan.blocking_checks else None
 
-    def _make_plan(self, candidate: Candidate) -> Plan | None:
+    def _make_plan(self, candidate: PossibleStep) -> Plan | None:
         node = self._snapshot.find_node(candidate.target)
         if candidate.need is Need.POSSIBLE and not (node and node.has_service):
             return None
@@ -79,13 +79,13 @@ class RepairSearch:
             self.targets.add(candidate.target)
         return self._plans[key]
 
-    def _can_follow_correction(self, candidate: Candidate, plan: Plan) -> bool:
+    def _can_follow_correction(self, candidate: PossibleStep, plan: Plan) -> bool:
         if candidate.need is Need.REQUIRED:
             return True
         is_correctable = not plan.blocking_checks or self._find_failed_host_check(plan) is not None
         return is_correctable and not self._is_too_harmful(candidate, plan)
 
-    def _is_too_harmful(self, candidate: Candidate, plan: Plan) -> bool:
+    def _is_too_harmful(self, candidate: PossibleStep, plan: Plan) -> bool:
         is_unsafe = plan.impact.grade is SafetyGrade.UNSAFE
         return is_unsafe or (candidate.must_be_harmless and not plan.impact.is_harmless)
 
@@ -99,7 +99,7 @@ class RepairSearch:
         checks = check_inspections(self._snapshot, list_host_inspections(plan), plan.steps)
         return next((check for check in checks if check in plan.blocking_checks), None)
 
-    def _make_repair(self, candidate: Candidate) -> Repair:
+    def _make_repair(self, candidate: PossibleStep) -> Repair:
         instruction, hosts = candidate.correction or ("", ())
         return Repair(
             finding=self._finding.key,

@@ -8,8 +8,8 @@ from contextlib import suppress
 
 from console.change.file_update import FileDraft, FileUpdate
 from console.change.replacement.machines import NodePair, Replacement, list_switch_off_warnings
-from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.identity.address import join_address
+from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.snapshot import Snapshot
 from console.config.balancer_edits import add_balancer
 from console.config.clusterfile import ClusterFile

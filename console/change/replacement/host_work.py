@@ -7,12 +7,12 @@ from msgspec.structs import replace
 from console.change.actions.nodes.instructions import complete_instructions, describe_boot_fix
 from console.change.replacement.machines import NodePair
 from console.change.replacement.steps import list_other_balancers
-from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.identity.address import split
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.layout import Layout
 from console.cluster.removed_nodes import is_in_use
+from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.database_access import AccessQuery
 from console.cluster.snapshot.machines import get_machine_name

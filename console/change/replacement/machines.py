@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
-from console.change.model.listing import format_limited_names
 from console.change.replacement.old_member import describe_special_settings, find_present_settings
 from console.change.runbook.machines import list_nodes_in_service, list_possible_nodes_in_service
+from console.change.values.listing import format_limited_names
 from console.cluster.identity.address import normalize_host
 from console.cluster.identity.typed_names import list_named_nodes
 from console.cluster.layout import Layout, NodeLine

@@ -21,13 +21,13 @@ from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
 from console.change.actions.pools.add_server import LIKE_PARAMETER, list_backends_without_server
 from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
-from console.change.model.action import ParameterValue
 from console.change.replacement.machines import NodePair, Replacement, list_switch_off_warnings
 from console.change.replacement.old_member import describe_special_settings
-from console.cluster.fault_tolerance.balancer_clients import has_clients
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.change.values.action import ParameterValue
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.removed_nodes import describe_possible_clients, is_in_use, is_member_off
+from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.text import join_names
 from console.cluster.views import MemberConfig

@@ -4,16 +4,16 @@ from collections.abc import Callable, Iterable
 from enum import StrEnum
 from statistics import fmean, median
 
-from console.change.model.action import ReverseAction
-from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
 from console.change.planning.registry import find_action
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
+from console.change.values.action import ReverseAction
+from console.change.values.plan import Plan
+from console.cluster.availability.meter import RATE_WINDOW_S
+from console.cluster.availability.regression import list_worse_outcomes
 from console.cluster.findings.finding import affects_verdict
 from console.cluster.findings.slow_requests import SLOWDOWN_CODE
 from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
-from console.cluster.service.meter import RATE_WINDOW_S
-from console.cluster.service.regression import list_worse_outcomes
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.snapshot import Snapshot, Symptom, Traffic
 from console.cluster.text import join_names
 from console.cluster.verdict.verdict import Condition, assess_cluster

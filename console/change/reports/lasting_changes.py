@@ -9,9 +9,9 @@ from console.change.journal import Journal, RunState, identify_operator, list_pa
 from console.change.journal.past_changes import read_newest_records
 from console.change.journal.record import format_user_at_host
 from console.change.journal.run_state import list_unfinished_runs
-from console.change.model.events import EventKind
-from console.change.model.operation import Operation
-from console.change.model.plan import Plan
+from console.change.values.events import EventKind
+from console.change.values.operation import Operation
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.values.outcome import Outcome

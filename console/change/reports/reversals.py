@@ -1,8 +1,8 @@
 """What rolls back the newest change of a session, and then the one before it."""
 
 from console.change.engine.run import Run
-from console.change.model.action import ReverseAction
 from console.change.reports.aftercare import PostChangeReport
+from console.change.values.action import ReverseAction
 from console.values.outcome import Outcome
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from console.change.engine.confirmation import describe_worsening
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
 
 MAX_CAUSES = 2

@@ -1,11 +1,11 @@
 """What a person must type to start a plan now, and which safeguards that overrules."""
 
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
-from console.cluster.fault_tolerance.write_concern import describe_blocking_locks, describe_blocking_losses
+from console.change.values.plan import Plan
 from console.cluster.identity.typed_names import list_named_nodes
 from console.cluster.layout import Layout
+from console.cluster.replication.write_concern import describe_blocking_locks, describe_blocking_losses
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.values.duration import format_rounded_duration

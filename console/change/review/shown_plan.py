@@ -4,10 +4,10 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.data_wait import FreshDataWaiter
 from console.change.review.difference import explain_difference
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Snapshot
 

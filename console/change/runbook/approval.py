@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 
 from console.change.journal import events
 from console.change.journal.record import format_user_at_host
-from console.change.model.plan import PlanError
 from console.change.runbook.context import require_journal
 from console.change.runbook.error import StageError
 from console.change.runbook.operator import RunbookSession
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Approval
 from console.ports.protocols import LeaseStore, Refused, Unclear
 from console.system.waiting import wait_until

@@ -5,11 +5,11 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
-from console.change.model.action import Parameter
-from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.format import Runbook
 from console.change.runbook.parameters import NUMERIC_TYPES
+from console.change.values.action import Parameter
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Snapshot
 
 TYPE_NAME_BY_TYPE = {value_type: name for name, value_type in NUMERIC_TYPES.items()}

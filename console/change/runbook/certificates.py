@@ -6,7 +6,7 @@ stored, so a resumed run or a colleague judges in the same way. What could not b
 
 from msgspec.structs import replace
 
-from console.change.model.plan import Check
+from console.change.values.plan import Check
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import (
     CertificateFilesQuestion,

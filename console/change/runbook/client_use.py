@@ -21,7 +21,7 @@ from console.change.runbook.cluster_state import capture_state
 from console.change.runbook.measurements import ClusterState, decode_cluster_state, subtract_counters
 from console.change.runbook.progress import RunbookProgress, read_change_records
 from console.change.runbook.stage_keys import find_stage_position
-from console.cluster.fault_tolerance.downtime import list_open_servers
+from console.cluster.routing.downtime import list_open_servers
 from console.cluster.snapshot import Admin, Snapshot, Traffic
 from console.cluster.text import join_names, pluralize
 from console.team.summaries import SharedRun

@@ -6,8 +6,8 @@ from typing import Any, Self
 
 import msgspec
 
-from console.change.model.client_impact import read_service
-from console.cluster.service.regression import ServiceOutcomes, list_regressions
+from console.change.values.client_impact import read_service
+from console.cluster.availability.regression import ServiceOutcomes, list_regressions
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
 from console.values.freshness import is_fresh
 from console.values.immutable import Immutable

@@ -14,12 +14,12 @@ from console.change.actions.maintenance.versions import (
 )
 from console.change.actions.members.configuration import check_primary
 from console.change.actions.pools.checks import check_health
-from console.change.model.plan import Check
 from console.change.runbook import certificates, server_conditions
 from console.change.runbook.cluster_state import STALE_STATE, list_stale_nodes
 from console.change.runbook.machines import check_no_takeover, check_out_of_service
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
+from console.change.values.plan import Check
 from console.cluster.fault_tolerance.redundancy import count_serving_servers, measure_quorum
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.snapshot import AppServer, Health, Node, Severity, Snapshot, SuccessState, questions
 from console.cluster.snapshot.machines import find_machine
 from console.cluster.text import join_names

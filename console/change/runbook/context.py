@@ -6,7 +6,6 @@ from typing import Any
 from msgspec.structs import replace
 
 from console.change.journal import Journal, events
-from console.change.model.plan import PlanError
 from console.change.runbook.certificates import TLS_SELECTORS, check_tls_end, get_served_fingerprint
 from console.change.runbook.cluster_state import capture_state, list_stale_nodes
 from console.change.runbook.downtime import has_consent
@@ -14,6 +13,7 @@ from console.change.runbook.error import RunStopped
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import (
     CertificateFilesQuestion,

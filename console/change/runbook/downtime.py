@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from itertools import dropwhile
 
 from console.change.actions.pools.downtime_lines import can_write_lines, list_forgetful_entries
-from console.change.model.plan import Plan
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.server_conditions import list_pooled_servers, list_reachable_servers
 from console.change.runbook.stage_keys import find_stage_position
-from console.cluster.fault_tolerance.downtime import is_in_downtime, may_be_in_unread_downtime
+from console.change.values.plan import Plan
+from console.cluster.routing.downtime import is_in_downtime, may_be_in_unread_downtime
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.installation import ComparedItemKind

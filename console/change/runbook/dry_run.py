@@ -6,8 +6,6 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.change.actions.balancers.handover import gives_up_address
-from console.change.model.action import ParameterValue, Tier
-from console.change.model.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
@@ -26,10 +24,12 @@ from console.change.runbook.reboots import describe_reboot_risks, find_reboot_re
 from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.target import check_condition
-from console.cluster.fault_tolerance.candidates import find_preferred_member
+from console.change.values.action import ParameterValue, Tier
+from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.fault_tolerance.redundancy import Quorum, Redundancy
 from console.cluster.fault_tolerance.simulation import simulate_new_primary
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import Admin, Snapshot
 from console.values.immutable import Immutable
 

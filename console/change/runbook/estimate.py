@@ -7,7 +7,6 @@ from statistics import median
 
 from console.change.journal import Record, events
 from console.change.journal.run_state import list_begun_runs
-from console.change.model.action import ParameterValue
 from console.change.runbook.format import Runbook, StageTable
 from console.change.runbook.progress import list_runbook_runs
 from console.change.runbook.selectors import LOOP_SELECTORS, SELECTORS, select_nodes
@@ -18,6 +17,7 @@ from console.change.runbook.stage_keys import (
     list_stage_positions,
     list_stages,
 )
+from console.change.values.action import ParameterValue
 from console.cluster.snapshot import Snapshot
 from console.values.duration import format_rounded_duration
 from console.values.immutable import Immutable

@@ -17,9 +17,6 @@ from msgspec.structs import replace
 from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.journal import events
 from console.change.journal.stage_numbers import describe_stage_key
-from console.change.model.action import DOWNTIME_PARAMETER, ParameterValue
-from console.change.model.events import join_sentences
-from console.change.model.plan import PlanError
 from console.change.runbook.client_use import read_client_use
 from console.change.runbook.context import RunbookContext, check_no_runbook_is_running, require_journal
 from console.change.runbook.downtime import (
@@ -59,6 +56,9 @@ from console.change.runbook.selectors import list_unavailable_nodes
 from console.change.runbook.stage import StageRunner
 from console.change.runbook.stage_keys import get_stage_title, list_stages
 from console.change.sharing.sharing import RunTakenOver
+from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
+from console.change.values.events import join_sentences
+from console.change.values.plan import PlanError
 from console.system.tasks import TaskOwner, run_together
 from console.values.outcome import Outcome
 

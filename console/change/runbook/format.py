@@ -15,8 +15,6 @@ from pathlib import Path
 
 import msgspec
 
-from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.certificates import TLS_SELECTORS
 from console.change.runbook.conditions import (
@@ -36,6 +34,8 @@ from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.selectors import LOOP_SELECTORS, NO_NODES_KEYWORD, SELECTOR_BY_NODE_LIST_TYPE
 from console.change.runbook.toml_lines import describe_path, find_line
+from console.change.values.action import Action, ParameterValue
+from console.change.values.plan import PlanError
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import Question

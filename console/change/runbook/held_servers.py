@@ -5,12 +5,12 @@ from contextlib import suppress
 
 from console.change.actions.pools.lost_states import has_lost_states
 from console.change.journal import Journal, JournalError, events
-from console.change.model.plan import Plan
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.operator import NoticeDisplay, RunbookEvent
 from console.change.runbook.progress import RunbookProgress, read_change_records
 from console.change.runbook.rollback import list_newest_changes
 from console.change.sharing.sharing import RunTakenOver
+from console.change.values.plan import Plan
 from console.values.outcome import Outcome
 
 CHECK_INTERVAL_S = 0.5

@@ -10,10 +10,10 @@ Example: `only=pw1-db` chooses pw1. `its app servers` is then pw1-app, although 
 from collections.abc import Iterable
 
 from console.change.actions.nodes import service
-from console.change.model.plan import Check
-from console.cluster.fault_tolerance.balancer_clients import may_get_clients
-from console.cluster.fault_tolerance.candidates import find_preferred_member
+from console.change.values.plan import Check
 from console.cluster.findings.replica_set import find_peers_that_reach_member
+from console.cluster.replication.successors import find_preferred_member
+from console.cluster.routing.balancer_clients import may_get_clients
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
 from console.cluster.snapshot.machines import find_machine, get_machine_name, is_same_machine, list_machines
 from console.cluster.snapshot.services import list_service_nodes, list_service_peers

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from console.change.model.client_impact import (
+from console.change.values.client_impact import (
     ClientImpact,
     ServiceReading,
     add_probe_failures,

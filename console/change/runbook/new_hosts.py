@@ -2,9 +2,9 @@
 
 from collections.abc import Awaitable, Callable, Mapping
 
-from console.change.model.action import Action, ParameterValue
 from console.change.runbook.format import Runbook
 from console.change.runbook.parameters import ParameterTable
+from console.change.values.action import Action, ParameterValue
 
 NEW_ROLE_BY_TYPE = {"spare app server": "app", "spare member": "member"}
 

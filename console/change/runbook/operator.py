@@ -7,9 +7,6 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, RunState
-from console.change.model.action import DOWNTIME_PARAMETER, ParameterValue
-from console.change.model.events import Event
-from console.change.model.plan import Check, Plan
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.review.shown_plan import PlanningSession, ShownPlan
 from console.change.runbook.format import NODES_PARAMETER, TARGET_PARAMETER, StageTable, fill_placeholders
@@ -23,6 +20,9 @@ from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS, order_for_fewest_elections
 from console.change.runbook.stage_keys import format_stage_label
 from console.change.sharing.sharing import RunSharing
+from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
+from console.change.values.events import Event
+from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import NOUN_BY_ROLE
 from console.cluster.text import join_names

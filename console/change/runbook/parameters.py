@@ -5,7 +5,6 @@ from typing import Literal
 
 import msgspec
 
-from console.change.model.action import INPUT_HINT_BY_TYPE, ParameterValue
 from console.change.runbook.error import RunbookError
 from console.change.runbook.selectors import (
     ALL_NODES_KEYWORD,
@@ -14,6 +13,7 @@ from console.change.runbook.selectors import (
     SELECTOR_BY_PARAMETER_TYPE,
     split_names,
 )
+from console.change.values.action import INPUT_HINT_BY_TYPE, ParameterValue
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import get_machine_name

@@ -10,10 +10,10 @@ from typing import Any
 import msgspec
 
 from console.change.journal import Journal, Record, events
-from console.change.model.action import ParameterValue, ReverseAction
-from console.change.model.plan import PlanError
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
+from console.change.values.action import ParameterValue, ReverseAction
+from console.change.values.plan import PlanError
 from console.cluster.text import pluralize
 from console.ports.protocols import MALFORMED
 from console.system.process import is_writer_alive

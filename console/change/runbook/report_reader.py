@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from console.change.journal import Record, RunState, events
 from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
-from console.change.model.plan import Check, PlanError
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.measurements import (
     ClusterState,
@@ -26,6 +25,7 @@ from console.change.runbook.report_model import (
     format_period,
 )
 from console.change.runbook.stage_keys import get_stage_title
+from console.change.values.plan import Check, PlanError
 from console.cluster.text import clean
 from console.ports.protocols import MALFORMED
 from console.values.outcome import Outcome

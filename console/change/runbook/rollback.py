@@ -6,9 +6,6 @@ from contextlib import suppress
 from console.change.actions.pools.down_balancers import drop_balancers
 from console.change.journal import Record, find_run
 from console.change.journal.stage_numbers import describe_stage_key, get_rolled_back_key
-from console.change.model.action import ReverseAction
-from console.change.model.plan import Plan, Step
-from console.change.model.proof import Proof
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, find_host
@@ -16,7 +13,10 @@ from console.change.runbook.format import TARGET_PARAMETER, StageTable
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title
-from console.cluster.fault_tolerance.balancer_clients import may_get_clients
+from console.change.values.action import ReverseAction
+from console.change.values.plan import Plan, Step
+from console.change.values.proof import Proof
+from console.cluster.routing.balancer_clients import may_get_clients
 from console.cluster.snapshot import Health, ServiceState, Snapshot
 from console.values.immutable import Immutable
 

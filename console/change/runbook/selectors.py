@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from console.change.runbook import machines
 from console.change.runbook.certificates import TLS_BALANCERS_SELECTOR, TLS_SERVERS_SELECTOR, get_tls_role
-from console.cluster.fault_tolerance.candidates import find_preferred_member
+from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 

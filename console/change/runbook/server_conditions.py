@@ -3,8 +3,8 @@
 from msgspec.structs import replace
 
 from console.change.actions.nodes.installation_checks import check_same_files
-from console.change.model.plan import Check
-from console.cluster.fault_tolerance.reachability import is_seen_up
+from console.change.values.plan import Check
+from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.questions import ClientWritesQuestion, StartQuestion

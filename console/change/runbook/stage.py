@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import events, find_run
-from console.change.model.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.change.planning.planner import find_reversal
 from console.change.planning.registry import find_action
 from console.change.review.shown_plan import ShownPlan
@@ -35,6 +34,7 @@ from console.change.runbook.reboots import find_reboot_refusal, list_nodes_to_re
 from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.target import check_condition, describe_target
+from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion

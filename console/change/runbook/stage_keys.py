@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from console.change.journal.stage_numbers import format_stage_number
-from console.change.model.action import ParameterValue
 from console.change.runbook.format import Runbook, StageTable
+from console.change.values.action import ParameterValue
 from console.cluster.text import parse_digits
 
 

@@ -2,8 +2,6 @@
 
 from collections.abc import Iterator
 
-from console.change.model.listing import format_limited_names
-from console.change.model.plan import Check
 from console.change.runbook.cluster_state import HEALTHY_STATES, capture_state
 from console.change.runbook.conditions import (
     CERTIFICATE_CONDITIONS,
@@ -18,7 +16,9 @@ from console.change.runbook.downtime import list_downtime_facts, list_restart_fa
 from console.change.runbook.machines import list_nodes_in_service, list_possible_nodes_in_service
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
-from console.cluster.fault_tolerance import oplog
+from console.change.values.listing import format_limited_names
+from console.change.values.plan import Check
+from console.cluster.replication import oplog
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
 from console.cluster.snapshot.services import is_shut_down
 from console.cluster.text import inflect, join_names

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.model.plan import Check, Plan
+from console.change.values.plan import Check, Plan
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, inflect, join_names, sanitize

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from console.change.journal import events
 from console.change.journal.record import Record, make_fields, make_record
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import Inspection, InspectionTopic
 from console.system.process import RECORD_ORIGIN_KEY

@@ -9,10 +9,10 @@ from msgspec.structs import astuple, replace
 
 from console.change.actions.pools.down_balancers import list_backend_servers
 from console.change.actions.pools.servers import to_backend_server
-from console.change.model.operation import Operation
-from console.change.model.plan import Plan, PlanError, describe_blocking_checks
 from console.change.planning.planner import make_plan
 from console.change.sharing.content import PlanInput, hash_steps
+from console.change.values.operation import Operation
+from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.services import list_service_nodes
 from console.cluster.text import join_names

@@ -6,8 +6,6 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.change.journal import RunState, events, find_run
-from console.change.model.action import ReverseAction
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.planner import find_reversal
 from console.change.runbook.cluster_state import capture_state, list_outside_changes
@@ -25,6 +23,8 @@ from console.change.takeover.runbooks import (
     check_run_matches_stage,
     check_runbook_matches_local,
 )
+from console.change.values.action import ReverseAction
+from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Snapshot
 from console.instances.plugin_instances import PluginInstances
 from console.team.summaries import ALTERED_DOCUMENT_MESSAGE, SharedRun

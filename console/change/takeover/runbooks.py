@@ -6,8 +6,6 @@ from pathlib import Path
 
 from console.change.journal import RunState
 from console.change.journal.stage_numbers import get_rolled_back_key
-from console.change.model.action import ReverseAction
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
@@ -18,6 +16,8 @@ from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.stage_keys import find_stage_position
+from console.change.values.action import ReverseAction
+from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 from console.config.locations import find_runbooks

@@ -10,12 +10,12 @@ from msgspec.structs import replace
 
 from console.change.journal import Journal, Record, events
 from console.change.journal.record import format_user_at_host, make_fields
-from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import find_action
 from console.change.sharing.content import SharedRunContent, decompress_content, to_journal_records
 from console.change.sharing.sharing import RunSharing
 from console.change.takeover.review import TakeoverReview
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import DataQuestion
 from console.cluster.text import clean

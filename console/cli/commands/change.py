@@ -17,12 +17,12 @@ from msgspec.structs import replace
 
 from console.change.actions.members.promote import PROMOTE_ACTION_NAME
 from console.change.engine.run import Confirmation, Run
-from console.change.model.action import Action, Parameter, ParameterValue
-from console.change.model.events import Event
-from console.change.model.plan import Plan, describe_blocking_checks
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.review.start_obstacles import review_start
+from console.change.values.action import Action, Parameter, ParameterValue
+from console.change.values.events import Event
+from console.change.values.plan import Plan, describe_blocking_checks
 from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors

@@ -11,8 +11,8 @@ import msgspec
 
 import console
 from console.change.journal import JOURNAL_FILE
-from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
+from console.change.values.action import Action
 from console.cli.commands.config_update import add_balancer, update
 from console.cli.commands.roles import roles
 from console.cli.commands.status import read_snapshot

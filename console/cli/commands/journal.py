@@ -23,9 +23,9 @@ from console.change.journal import (
 )
 from console.change.journal.past_changes import open_for_reading, read_unfinished_records
 from console.change.journal.run_state import list_unfinished_runs
-from console.change.model.plan import PlanError
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook.progress import list_runbook_runs
+from console.change.values.plan import PlanError
 from console.cli.commands.change import (
     CONFIRM_OPTIONS,
     DETAILS_OPTION,

@@ -6,10 +6,10 @@ from functools import partial
 from pathlib import Path
 
 from console import lab
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.execution import RunbookRun
+from console.change.values.action import ParameterValue
 from console.cli.commands.runbook_run import TerminalOperator, follow_stages
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import UsageError, get_settings

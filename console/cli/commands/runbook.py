@@ -11,7 +11,6 @@ from msgspec.structs import replace
 from console.change.journal import list_past_changes
 from console.change.journal.past_changes import read_all_records, read_unfinished_records
 from console.change.journal.stage_numbers import format_stage_number
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.batch import make_batch_runbook
@@ -26,6 +25,7 @@ from console.change.runbook.progress import list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
 from console.change.runbook.stage_keys import get_stage_title
+from console.change.values.action import ParameterValue
 from console.cli.commands.change import open_session, require_reason
 from console.cli.commands.rehearsal import run_rehearsal
 from console.cli.commands.runbook_run import (

@@ -14,6 +14,7 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.password_prompt import ask_for_passwords
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
 from console.cli.output.tables import print_findings, print_service_status, print_snapshot
+from console.cluster.availability.scattered_errors import MAX_SAMPLE_S
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.evidence.scope import choose_scope
@@ -21,7 +22,6 @@ from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.findings.finding import sort_findings
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.repair.order import put_quickest_repair_first
-from console.cluster.service.scattered_errors import MAX_SAMPLE_S
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S

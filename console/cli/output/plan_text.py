@@ -6,10 +6,10 @@ from collections.abc import Iterable
 
 from rich.text import Text
 
-from console.change.model.events import Event, EventKind
-from console.change.model.plan import Plan
 from console.change.reports.aftercare import ChangeVerdict, PostChangeReport
 from console.change.review.required_confirmation import RequiredConfirmation
+from console.change.values.events import Event, EventKind
+from console.change.values.plan import Plan
 from console.cli.common.echo import echo
 from console.cli.output import tables
 from console.cli.output.tables import make_text, print_labelled_values, print_line, print_sections

@@ -6,12 +6,12 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from console.cluster.availability.visibility import is_console_impaired
 from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.findings.sight import ClusterComponent, is_finding_source_unreadable
 from console.cluster.findings.titles import make_title
 from console.cluster.merging.elections import describe_time_without_primary
-from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
     FaultTolerance,
     Finding,

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec import field
 
-from console.cluster.fault_tolerance.serving import (
+from console.cluster.routing.serving import (
     BackendKey,
     ServerEntry,
     group_by_backend,

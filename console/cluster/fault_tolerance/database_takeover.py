@@ -11,15 +11,15 @@ from itertools import combinations
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.candidates import list_electable_members
-from console.cluster.fault_tolerance.database_access import (
+from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
+from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_new_primary
+from console.cluster.replication.database_access import (
     describe_missing_access,
     find_newest_access,
     group_by_fault,
     list_servers_with_clients,
 )
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
-from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_new_primary
+from console.cluster.replication.successors import list_electable_members
 from console.cluster.snapshot import FaultTolerance, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.database_access import DatabaseAccess
 from console.cluster.snapshot.machines import find_machine

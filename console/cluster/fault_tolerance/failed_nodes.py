@@ -7,8 +7,8 @@ Example: app1 fails all its requests, and app2 fails half of them. Neither can r
 nothing from clients, whereas that of app2 does.
 """
 
-from console.cluster.fault_tolerance.reachability import is_seen_up, is_unreachable_by_all
-from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
+from console.cluster.replication.reachability import is_seen_up, is_unreachable_by_all
+from console.cluster.routing.virtual_addresses import find_client_fault
 from console.cluster.snapshot import (
     Admin,
     AppServer,

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
 from itertools import product
 
-from console.cluster.fault_tolerance.serving import (
+from console.cluster.routing.serving import (
     BackendKey,
     count_serving_by_backend,
     find_failing_servers,

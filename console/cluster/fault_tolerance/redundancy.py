@@ -6,8 +6,6 @@ from itertools import combinations
 from msgspec import field
 from msgspec.structs import asdict, replace
 
-from console.cluster.fault_tolerance.balancer_clients import is_standby
-from console.cluster.fault_tolerance.candidates import list_electable_members, predict_primary
 from console.cluster.fault_tolerance.capacity import PeakLoad, count_losses_within_limits, estimate_peak_load
 from console.cluster.fault_tolerance.machine_loss import (
     count_spare_machines_for_service,
@@ -15,15 +13,17 @@ from console.cluster.fault_tolerance.machine_loss import (
     limit_by_shared_services,
     list_working_servers,
 )
-from console.cluster.fault_tolerance.reachability import find_broken_links, list_members_receiving_writes
-from console.cluster.fault_tolerance.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.fault_tolerance.takeovers import count_spare_balancers
-from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
-from console.cluster.fault_tolerance.write_concern import (
+from console.cluster.replication.reachability import find_broken_links, list_members_receiving_writes
+from console.cluster.replication.successors import list_electable_members, predict_primary
+from console.cluster.replication.write_concern import (
     count_write_majority,
     explain_unmet_concern,
     measure_write_concern_margin,
 )
+from console.cluster.routing.balancer_clients import is_standby
+from console.cluster.routing.serving import ServerEntry, count_serving_by_backend, group_by_backend, is_serving
+from console.cluster.routing.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot import Admin, AppServer, FaultTolerance, Health, ReplicaSet, Snapshot
 from console.cluster.snapshot.machines import list_shared_machines
 from console.cluster.text import pluralize

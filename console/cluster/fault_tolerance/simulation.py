@@ -5,8 +5,8 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.candidates import predict_primary
 from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
+from console.cluster.replication.successors import predict_primary
 from console.cluster.snapshot import (
     Admin,
     AppServer,

@@ -8,7 +8,7 @@ Example: lb1 has 100, lb2 has 99, and a check has the weight -20. It already fai
 """
 
 from console.cluster.fault_tolerance.machine_loss import count_servers_after_move
-from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
+from console.cluster.routing.virtual_addresses import VirtualAddress, list_virtual_addresses
 from console.cluster.snapshot import Health, Snapshot
 
 

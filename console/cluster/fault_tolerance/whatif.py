@@ -22,19 +22,19 @@ from functools import reduce
 from msgspec import field
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance import oplog
-from console.cluster.fault_tolerance.candidates import Criterion
 from console.cluster.fault_tolerance.capacity import PeakLoad, risks_overload
 from console.cluster.fault_tolerance.machine_loss import does_service_survive
-from console.cluster.fault_tolerance.reachability import describe_broken_links
 from console.cluster.fault_tolerance.redundancy import (
     Redundancy,
     count_serving_servers,
     measure_quorum,
     measure_redundancy,
 )
-from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_server_in_maint
+from console.cluster.replication import oplog
+from console.cluster.replication.reachability import describe_broken_links
+from console.cluster.replication.successors import Criterion
+from console.cluster.routing.serving import count_serving_by_backend, group_by_backend, is_serving
 from console.cluster.snapshot import AppServer, Balancer, Fault, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.machines import MachineNodes, list_shared_machines
 from console.cluster.snapshot.traffic import MIN_PEAK_WINDOW_S

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.capacity import risks_overload
 from console.cluster.fault_tolerance.failed_nodes import fails_every_request, is_member_lost, may_answer_clients
-from console.cluster.fault_tolerance.serving import BackendKey, group_by_backend, is_serving
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact, describe_domain_risks
+from console.cluster.routing.serving import BackendKey, group_by_backend, is_serving
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import pluralize
 

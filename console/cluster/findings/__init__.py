@@ -5,7 +5,7 @@ from pkgutil import iter_modules
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.serving import group_by_state
+from console.cluster.availability.visibility import is_caused_by_console, is_console_impaired
 from console.cluster.findings import app
 from console.cluster.findings.cause_graph import CauseGraph
 from console.cluster.findings.causes import can_explain, link_by_dependency
@@ -23,7 +23,7 @@ from console.cluster.findings.history import FindingHistory
 from console.cluster.findings.machines import link_to_silent_machines
 from console.cluster.findings.silent_members import link_to_silent_member
 from console.cluster.findings.slow_requests import link_to_slowdowns
-from console.cluster.service.visibility import is_caused_by_console, is_console_impaired
+from console.cluster.routing.serving import group_by_state
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 from console.values.reason import ReasonCode, classify
 

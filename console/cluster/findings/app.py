@@ -3,16 +3,7 @@
 from collections.abc import Iterator, Sequence
 from itertools import chain
 
-from console.cluster.fault_tolerance.serving import (
-    BackendKey,
-    ServerEntry,
-    count_serving_by_backend,
-    group_by_backend,
-    group_by_state,
-    is_serving,
-    list_standby_backups,
-)
-from console.cluster.fault_tolerance.virtual_addresses import is_faulty_standby
+from console.cluster.availability.visibility import is_unresponsive
 from console.cluster.findings.decisions import find_decided_state
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
@@ -42,7 +33,16 @@ from console.cluster.remaining_traffic import (
     is_out_of_service,
     would_maint_move_clients,
 )
-from console.cluster.service.visibility import is_unresponsive
+from console.cluster.routing.serving import (
+    BackendKey,
+    ServerEntry,
+    count_serving_by_backend,
+    group_by_backend,
+    group_by_state,
+    is_serving,
+    list_standby_backups,
+)
+from console.cluster.routing.virtual_addresses import is_faulty_standby
 from console.cluster.snapshot import Admin, AppServer, Fault, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names, pluralize
 from console.values.freshness import get_reason, is_not_read_yet

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.findings.finding import (
     FindingRank,
     IncidentText,
@@ -14,7 +15,6 @@ from console.cluster.findings.finding import (
     register_diagnosis,
 )
 from console.cluster.findings.steps import suggest_start
-from console.cluster.service.requests import has_failing_client_probe
 from console.cluster.snapshot import Balancer, Finding, Health, Snapshot
 from console.values.freshness import get_reason, is_not_read_yet
 from console.values.reason import ReasonCode, classify

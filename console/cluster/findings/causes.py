@@ -21,9 +21,7 @@ that by rule 5. It does not explain app3, which has been down for an hour (rule 
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
-from console.cluster.fault_tolerance.balancer_clients import has_clients
-from console.cluster.fault_tolerance.serving import group_by_backend
-from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
+from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.finding import (
@@ -44,7 +42,9 @@ from console.cluster.findings.finding import (
 from console.cluster.findings.history import ELECTION_CODE, FindingHistory
 from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.findings.writes import QUEUE_CODE
-from console.cluster.service.requests import has_failing_client_probe
+from console.cluster.routing.balancer_clients import has_clients
+from console.cluster.routing.serving import group_by_backend
+from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
 from console.values.duration import format_rounded_duration
 

@@ -3,6 +3,12 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+from console.cluster.availability.visibility import (
+    is_console_impaired,
+    is_console_offline,
+    is_unresponsive,
+    list_neglected_nodes,
+)
 from console.cluster.findings.finding import (
     DIAGNOSIS_FAILED_CODE,
     DiagnosisScope,
@@ -11,12 +17,6 @@ from console.cluster.findings.finding import (
     make_critical,
     make_warning,
     register_diagnosis,
-)
-from console.cluster.service.visibility import (
-    is_console_impaired,
-    is_console_offline,
-    is_unresponsive,
-    list_neglected_nodes,
 )
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Severity, Snapshot
 from console.cluster.text import clean, join_names, pluralize

@@ -6,11 +6,6 @@ console pass. So the fault is that of lb1, and no server is blamed.
 
 from collections.abc import Iterator, Sequence
 
-from console.cluster.fault_tolerance.virtual_addresses import (
-    is_faulty_standby,
-    list_peers_of_cut_off_balancer,
-    list_virtual_addresses,
-)
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.finding import (
     DiagnosisScope,
@@ -24,6 +19,11 @@ from console.cluster.findings.finding import (
 )
 from console.cluster.findings.history import FindingHistory
 from console.cluster.findings.steps import does_probe_allow_blame
+from console.cluster.routing.virtual_addresses import (
+    is_faulty_standby,
+    list_peers_of_cut_off_balancer,
+    list_virtual_addresses,
+)
 from console.cluster.snapshot import Finding, Health, Snapshot
 from console.cluster.text import join_names
 

@@ -4,7 +4,8 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.database_access import (
+from console.cluster.findings.finding import FindingRank, register_requirement
+from console.cluster.replication.database_access import (
     find_missing_option,
     find_only_member,
     find_recent_access,
@@ -13,7 +14,6 @@ from console.cluster.fault_tolerance.database_access import (
     list_servers_with_clients,
     name_servers,
 )
-from console.cluster.findings.finding import FindingRank, register_requirement
 from console.cluster.snapshot import Finding, Severity, Snapshot
 
 DOCS_SECTION_TITLE = "Requirements"

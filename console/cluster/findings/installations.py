@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from console.cluster.fault_tolerance.installations import join_server_names, list_differences
 from console.cluster.findings.finding import (
     FindingRank,
     make_critical,
@@ -11,6 +10,7 @@ from console.cluster.findings.finding import (
     register_diagnosis,
     register_requirement,
 )
+from console.cluster.installations import join_server_names, list_differences
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.installation import ComparedItemKind
 

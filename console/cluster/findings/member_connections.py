@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from console.cluster.availability.writes import may_be_primary, refuses_connections
 from console.cluster.findings.finding import (
     FindingRank,
     IncidentText,
@@ -12,7 +13,6 @@ from console.cluster.findings.finding import (
     register_diagnosis,
 )
 from console.cluster.findings.steps import suggest_action
-from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 from console.values.times import format_time

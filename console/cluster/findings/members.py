@@ -3,9 +3,7 @@
 from collections.abc import Iterator
 from statistics import median_high, median_low
 
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S, MAX_HEARTBEAT_AGE_S, get_heartbeat_age_s
-from console.cluster.fault_tolerance.reachability import find_members_with_wrong_key
-from console.cluster.fault_tolerance.write_concern import explain_unmet_concern
+from console.cluster.availability.writes import describe_hung_storage, measure_majority_stall_s, refuses_connections
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     FindingRank,
@@ -27,7 +25,9 @@ from console.cluster.findings.steps import (
     suggest_start,
 )
 from console.cluster.findings.sync_progress import describe_sync, is_syncing
-from console.cluster.service.writes import describe_hung_storage, measure_majority_stall_s, refuses_connections
+from console.cluster.replication.reachability import find_members_with_wrong_key
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S, MAX_HEARTBEAT_AGE_S, get_heartbeat_age_s
+from console.cluster.replication.write_concern import explain_unmet_concern
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 from console.values.bytesize import format_bytes

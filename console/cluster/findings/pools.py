@@ -3,8 +3,6 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Literal
 
-from console.cluster.fault_tolerance.serving import group_by_backend
-from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.findings.decisions import find_decided_state
 from console.cluster.findings.finding import (
     DiagnosisScope,
@@ -15,6 +13,8 @@ from console.cluster.findings.finding import (
     make_warning,
     register_diagnosis,
 )
+from console.cluster.routing.serving import group_by_backend
+from console.cluster.routing.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, SavedState, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
 

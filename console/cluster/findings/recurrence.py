@@ -11,11 +11,11 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
+from console.cluster.availability.visibility import is_console_impaired
 from console.cluster.findings.balancers import UNREAD_BALANCER_CODES
 from console.cluster.findings.finding import Layer, affects_verdict, get_layer, sort_findings
 from console.cluster.findings.sight import is_finding_source_unreadable
 from console.cluster.findings.titles import MAX_TITLE_LENGTH
-from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import Admin, Finding, Severity, Snapshot
 from console.cluster.text import clean
 from console.values.times import format_time

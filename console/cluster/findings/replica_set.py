@@ -4,13 +4,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.elections import (
-    ELECTION_DURATION_S,
-    count_recent_failovers,
-    explain_blocked_election,
-    is_switching_primary,
-)
-from console.cluster.fault_tolerance.primary import describe_available_votes, explain_unknown_primary
+from console.cluster.availability.visibility import has_unread_voter
 from console.cluster.fault_tolerance.redundancy import Quorum, measure_quorum
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
@@ -26,7 +20,13 @@ from console.cluster.findings.finding import (
 )
 from console.cluster.findings.network import suggest_checking_path_to_members
 from console.cluster.findings.steps import suggest_ending_freezes, suggest_login_fix, suggest_majority_recovery
-from console.cluster.service.visibility import has_unread_voter
+from console.cluster.replication.elections import (
+    ELECTION_DURATION_S,
+    count_recent_failovers,
+    explain_blocked_election,
+    is_switching_primary,
+)
+from console.cluster.replication.primary import describe_available_votes, explain_unknown_primary
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 from console.cluster.text import format_count_with_verb, format_grouped_by_value, join_names, pluralize

@@ -4,11 +4,20 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.balancer_clients import is_standby
+from console.cluster.availability.comparison import has_too_many_failures
+from console.cluster.availability.meter import MIN_HARMFUL_WAIT_S, MIN_REQUESTS_PER_WINDOW
+from console.cluster.availability.requests import (
+    affects_clients,
+    find_backend_route,
+    has_failing_client_probe,
+    is_probe_blocked,
+    list_failing_client_probes,
+    list_failing_probes,
+    list_faulty_servers,
+)
 from console.cluster.fault_tolerance.capacity import count_losses_within_limits, estimate_peak_load
 from console.cluster.fault_tolerance.failed_nodes import may_have_clients
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
-from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend
 from console.cluster.findings.app import is_stalled
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
@@ -31,17 +40,8 @@ from console.cluster.findings.steps import (
     suggest_restoring_server,
     suggest_start,
 )
-from console.cluster.service.comparison import has_too_many_failures
-from console.cluster.service.meter import MIN_HARMFUL_WAIT_S, MIN_REQUESTS_PER_WINDOW
-from console.cluster.service.requests import (
-    affects_clients,
-    find_backend_route,
-    has_failing_client_probe,
-    is_probe_blocked,
-    list_failing_client_probes,
-    list_failing_probes,
-    list_faulty_servers,
-)
+from console.cluster.routing.balancer_clients import is_standby
+from console.cluster.routing.serving import count_serving_by_backend, group_by_backend
 from console.cluster.snapshot import (
     Admin,
     AppServer,

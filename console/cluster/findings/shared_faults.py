@@ -7,12 +7,12 @@ it out, and fails again when it returns. In any one snapshot some server looks h
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 
-from console.cluster.fault_tolerance.balancer_clients import list_standbys
-from console.cluster.fault_tolerance.serving import group_by_backend
 from console.cluster.findings.app import has_exited
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.finding import Layer, affects_verdict, get_layer
 from console.cluster.findings.signs_of_life import is_host_silent
+from console.cluster.routing.balancer_clients import list_standbys
+from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
 from console.cluster.text import join_names
 

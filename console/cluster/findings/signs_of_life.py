@@ -13,9 +13,9 @@ so pw1 is not silent.
 
 from collections.abc import Iterator
 
+from console.cluster.availability.visibility import is_console_impaired, is_console_offline
 from console.cluster.findings.replica_set import find_peers_that_reach_member
 from console.cluster.findings.sight import ClusterComponent
-from console.cluster.service.visibility import is_console_impaired, is_console_offline
 from console.cluster.snapshot import (
     Admin,
     AppServer,

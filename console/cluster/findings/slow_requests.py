@@ -4,7 +4,8 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.serving import group_by_backend
+from console.cluster.availability.requests import affects_clients, is_harmfully_slow
+from console.cluster.availability.slowdown import HARMLESS_WAIT_S
 from console.cluster.findings.cause_graph import Explanation
 from console.cluster.findings.finding import (
     FindingRank,
@@ -18,8 +19,7 @@ from console.cluster.findings.finding import (
 from console.cluster.findings.history import FindingHistory
 from console.cluster.findings.shared_faults import choose_severity
 from console.cluster.findings.silent_members import list_stalls
-from console.cluster.service.requests import affects_clients, is_harmfully_slow
-from console.cluster.service.slowdown import HARMLESS_WAIT_S
+from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.traffic import Slowdown
 from console.values.duration import format_measured_duration

@@ -2,17 +2,17 @@
 
 from collections.abc import Iterable
 
-from console.cluster.fault_tolerance.balancer_clients import is_standby
-from console.cluster.fault_tolerance.elections import (
+from console.cluster.availability.visibility import is_unresponsive
+from console.cluster.findings.finding import READ_ERRORS_STEP, NextStep
+from console.cluster.replication.elections import (
     explain_blocked_election,
     is_electing,
     measure_time_without_primary_s,
 )
-from console.cluster.fault_tolerance.primary import find_login_refusal
-from console.cluster.fault_tolerance.serving import count_serving_by_backend, group_by_backend
-from console.cluster.fault_tolerance.virtual_addresses import do_servers_fail_partly, list_peers_of_cut_off_balancer
-from console.cluster.findings.finding import READ_ERRORS_STEP, NextStep
-from console.cluster.service.visibility import is_unresponsive
+from console.cluster.replication.primary import find_login_refusal
+from console.cluster.routing.balancer_clients import is_standby
+from console.cluster.routing.serving import count_serving_by_backend, group_by_backend
+from console.cluster.routing.virtual_addresses import do_servers_fail_partly, list_peers_of_cut_off_balancer
 from console.cluster.snapshot import (
     Admin,
     AppServer,

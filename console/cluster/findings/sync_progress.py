@@ -1,6 +1,6 @@
 """How far an initial sync is, and why it stands still, in the same words for a run, a finding and the details."""
 
-from console.cluster.fault_tolerance.initial_sync import compute_standstill_limit_s
+from console.cluster.replication.initial_sync import compute_standstill_limit_s
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, SyncPhase, SyncProgress
 from console.cluster.text import pluralize
 from console.values.bytesize import choose_unit, format_data_size

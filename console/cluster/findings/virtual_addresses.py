@@ -3,14 +3,6 @@
 from collections.abc import Iterator
 
 from console.cluster.fault_tolerance.takeovers import count_takeovers
-from console.cluster.fault_tolerance.virtual_addresses import (
-    VirtualAddress,
-    find_client_fault,
-    is_held_elsewhere,
-    list_holders_with_balancer_down,
-    list_lost_addresses,
-    list_virtual_addresses,
-)
 from console.cluster.findings.finding import (
     FindingRank,
     IncidentText,
@@ -21,6 +13,14 @@ from console.cluster.findings.finding import (
     register_diagnosis,
 )
 from console.cluster.findings.unrepaired_balancers import describe_missing_evidence, find_unrepaired_fault
+from console.cluster.routing.virtual_addresses import (
+    VirtualAddress,
+    find_client_fault,
+    is_held_elsewhere,
+    list_holders_with_balancer_down,
+    list_lost_addresses,
+    list_virtual_addresses,
+)
 from console.cluster.snapshot import Finding, Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus, VirtualRouter
 from console.cluster.text import format_grouped_by_value, inflect, join_names

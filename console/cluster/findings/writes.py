@@ -3,13 +3,14 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from console.cluster.fault_tolerance.reachability import (
-    describe_broken_links,
-    describe_network_partition,
-    find_members_with_wrong_key,
+from console.cluster.availability.writes import (
+    STALLED_AFTER_S,
+    default_writes_need_majority,
+    describe_hung_storage,
+    has_backlog,
+    measure_stall_duration_s,
 )
 from console.cluster.fault_tolerance.redundancy import measure_quorum
-from console.cluster.fault_tolerance.write_concern import explain_unmet_concern, is_concern_unmet_for_unread_primary
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     FindingRank,
@@ -23,13 +24,12 @@ from console.cluster.findings.finding import (
     register_diagnosis,
 )
 from console.cluster.findings.steps import suggest_releasing_backup_lock, suggest_starting_any_node
-from console.cluster.service.writes import (
-    STALLED_AFTER_S,
-    default_writes_need_majority,
-    describe_hung_storage,
-    has_backlog,
-    measure_stall_duration_s,
+from console.cluster.replication.reachability import (
+    describe_broken_links,
+    describe_network_partition,
+    find_members_with_wrong_key,
 )
+from console.cluster.replication.write_concern import explain_unmet_concern, is_concern_unmet_for_unread_primary
 from console.cluster.snapshot import Finding, ReplicaSet, Rollback, Snapshot
 from console.cluster.text import join_names, pluralize
 from console.values.duration import format_rounded_duration

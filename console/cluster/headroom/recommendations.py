@@ -5,7 +5,6 @@ from math import ceil
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
 from console.cluster.findings.requirements import MIN_BALANCERS, MIN_MEMBERS, MIN_SERVERS, find_critical_domains
 from console.cluster.headroom.headroom import (
@@ -14,6 +13,7 @@ from console.cluster.headroom.headroom import (
     estimate_cpu_use,
     list_unmeasured_nodes,
 )
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.sizing import (
     GIB,
     Sizing,

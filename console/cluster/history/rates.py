@@ -7,12 +7,17 @@ from typing import Any, TypeVar
 
 from msgspec.structs import replace
 
-from console.cluster.service.failure_periods import FailurePeriodTracker
-from console.cluster.service.meter import MIN_REQUESTS_PER_WINDOW, RATE_WINDOW_S, TrafficMeter, select_lower_quartile
-from console.cluster.service.own_requests import compute_client_rates, estimate_own_requests
-from console.cluster.service.scattered_errors import ScatteredErrorDetector
-from console.cluster.service.slowdown import SlowdownDetector
-from console.cluster.service.symptoms import (
+from console.cluster.availability.failure_periods import FailurePeriodTracker
+from console.cluster.availability.meter import (
+    MIN_REQUESTS_PER_WINDOW,
+    RATE_WINDOW_S,
+    TrafficMeter,
+    select_lower_quartile,
+)
+from console.cluster.availability.own_requests import compute_client_rates, estimate_own_requests
+from console.cluster.availability.scattered_errors import ScatteredErrorDetector
+from console.cluster.availability.slowdown import SlowdownDetector
+from console.cluster.availability.symptoms import (
     has_first_signs,
     is_recovering,
     judge_recovery,

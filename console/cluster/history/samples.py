@@ -7,9 +7,9 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
+from console.cluster.availability.requests import count_errors_per_s
 from console.cluster.history.backend_sessions import BackendSessionPeaks
 from console.cluster.history.peaks import PeakTracker
-from console.cluster.service.requests import count_errors_per_s
 from console.cluster.snapshot import AppServer, Health, Load, Member, Node, PoolMember, Snapshot, Traffic, sum_sessions
 from console.cluster.snapshot.pools import compute_response_ms
 from console.cluster.views import BalancerView

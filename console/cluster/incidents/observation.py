@@ -2,9 +2,9 @@
 
 from datetime import datetime, timedelta
 
+from console.cluster.availability.visibility import is_console_impaired, is_console_offline
 from console.cluster.incidents.incident import Cause, Incident, UnobservedPeriod
 from console.cluster.incidents.naming import make_incident_id
-from console.cluster.service.visibility import is_console_impaired, is_console_offline
 from console.cluster.snapshot import Snapshot
 from console.values.duration import format_measured_duration
 

@@ -6,7 +6,6 @@ from datetime import datetime
 from msgspec.structs import replace
 
 from console.cluster.events.kinds import SERVING_STATES
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.finding import FINDING_TYPES, Layer, Precision
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
@@ -15,6 +14,7 @@ from console.cluster.findings.sight import index_components, is_finding_source_u
 from console.cluster.findings.silent_members import SILENT_MEMBER_CODE
 from console.cluster.findings.slow_requests import list_servers_of_slow_backends
 from console.cluster.incidents.incident import CauseLayer, Problem
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import AppServer, Finding, Health, Member, Node, Severity, Snapshot
 from console.values.reason import ReasonCode, classify
 

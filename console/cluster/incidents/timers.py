@@ -5,13 +5,13 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.virtual_addresses import is_balancer_out_of_vip_rotation
+from console.cluster.availability.comparison import MIN_SYMPTOM_SHARE
+from console.cluster.availability.meter import RATE_WINDOW_S
+from console.cluster.availability.scattered_errors import MAX_PERIOD_S
+from console.cluster.availability.skipped_servers import is_skipped_while_down
 from console.cluster.findings.shared_faults import MIN_RECOVERY_DURATION
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
-from console.cluster.service.comparison import MIN_SYMPTOM_SHARE
-from console.cluster.service.meter import RATE_WINDOW_S
-from console.cluster.service.scattered_errors import MAX_PERIOD_S
-from console.cluster.service.skipped_servers import is_skipped_while_down
+from console.cluster.routing.virtual_addresses import is_balancer_out_of_vip_rotation
 from console.cluster.snapshot import Health, Snapshot, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 

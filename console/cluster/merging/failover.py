@@ -4,9 +4,9 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from console.cluster.availability.requests import MIN_CLIENT_REQUESTS_PER_S
 from console.cluster.layout import Layout
 from console.cluster.observed import Observation
-from console.cluster.service.requests import MIN_CLIENT_REQUESTS_PER_S
 from console.cluster.snapshot import Balancer, Health, Probe, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.views import BalancerView, StandbysView

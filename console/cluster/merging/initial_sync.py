@@ -14,8 +14,8 @@ from collections import deque
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
-from console.cluster.fault_tolerance.initial_sync import compute_standstill_limit_s, find_copy_size
+from console.cluster.replication.initial_sync import compute_standstill_limit_s, find_copy_size
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.snapshot import CopySize, Health, Member, MemberState, ReplicaSet, SyncPhase, SyncProgress
 
 MIN_MEASURED_S = 5.0

@@ -5,6 +5,13 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
+from console.cluster.availability.failure_periods import FailurePeriodTracker
+from console.cluster.availability.meter import MAX_WINDOW_S
+from console.cluster.availability.requests import assess_requests
+from console.cluster.availability.skipped_servers import SkippedServerTracker
+from console.cluster.availability.steady_answer import AnswerSteadier
+from console.cluster.availability.visibility import SilenceTracker
+from console.cluster.availability.writes import BacklogTracker, assess_writes
 from console.cluster.fault_tolerance.database_takeover import measure_tolerance_with_access
 from console.cluster.findings import diagnose
 from console.cluster.findings.history import FindingHistory
@@ -45,13 +52,6 @@ from console.cluster.merging.pools import (
 )
 from console.cluster.merging.stability import FlapDetector, ProcessTracker, UptimeCorrector
 from console.cluster.observed import LatestObservations, Observation, assess_health, get_source_key
-from console.cluster.service.failure_periods import FailurePeriodTracker
-from console.cluster.service.meter import MAX_WINDOW_S
-from console.cluster.service.requests import assess_requests
-from console.cluster.service.skipped_servers import SkippedServerTracker
-from console.cluster.service.steady_answer import AnswerSteadier
-from console.cluster.service.visibility import SilenceTracker
-from console.cluster.service.writes import BacklogTracker, assess_writes
 from console.cluster.snapshot import (
     Availability,
     ConsoleState,

@@ -19,15 +19,15 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.database_access import name_servers
 from console.cluster.fault_tolerance.database_takeover import find_cut_off_servers, list_next_primaries
-from console.cluster.fault_tolerance.elections import ELECTION_DURATION_S
 from console.cluster.fault_tolerance.machine_loss import count_servers_after_move
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import count_serving_servers, describe_votes, measure_quorum
-from console.cluster.fault_tolerance.serving import BackendKey, group_by_backend, list_standby_backups
 from console.cluster.fault_tolerance.simulation import simulate_member_absence
-from console.cluster.fault_tolerance.virtual_addresses import VirtualAddress, list_virtual_addresses
+from console.cluster.replication.database_access import name_servers
+from console.cluster.replication.elections import ELECTION_DURATION_S
+from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.routing.serving import BackendKey, group_by_backend, list_standby_backups
+from console.cluster.routing.virtual_addresses import VirtualAddress, list_virtual_addresses
 from console.cluster.snapshot import Health, Node, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.machines import find_shared_machine, list_machines, list_shared_machines

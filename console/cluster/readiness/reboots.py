@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.readiness.results import (
     AUTOSTART_CODE,
     MOUNT_CODE,
@@ -11,6 +10,7 @@ from console.cluster.readiness.results import (
     ReadinessTest,
     make_test,
 )
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.services import is_shut_down

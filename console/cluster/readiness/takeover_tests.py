@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from console.cluster.fault_tolerance.database_access import (
+from console.cluster.readiness.results import NOT_TESTED_YET, ReadinessTest, make_test
+from console.cluster.replication.database_access import (
     find_access_inspection,
     find_only_member,
     list_broken_paths,
     list_visible_members,
 )
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, suggest_ending_silence
-from console.cluster.readiness.results import NOT_TESTED_YET, ReadinessTest, make_test
+from console.cluster.routing.virtual_addresses import find_failover_status, suggest_ending_silence
 from console.cluster.snapshot import ReplicaSet, Snapshot
 from console.cluster.snapshot.database_access import DatabaseAccess
 from console.cluster.snapshot.failover import FailoverStatus

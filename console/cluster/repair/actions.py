@@ -20,10 +20,9 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.evidence.clues import ClueKind
-from console.cluster.fault_tolerance.balancer_clients import has_clients
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
-from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, is_silent_unlike_peers
 from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.finding import Layer, NextStep, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
@@ -34,12 +33,13 @@ from console.cluster.findings.steps import UNREPAIRED_CODE, list_lost_voters, li
 from console.cluster.findings.unrepaired_balancers import find_unrepaired_fault
 from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
-from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
 from console.cluster.repair.corrections import get_evidence
 from console.cluster.repair.detours import has_no_weight, list_detours, list_servers_to_add, list_standbys_to_start
 from console.cluster.repair.measured_causes import find_outside_cause, find_wrong_listener, lacks_workers
+from console.cluster.repair.possible_step import MAX_PLANNED_NODES, Need, PossibleStep
 from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
-from console.cluster.service.requests import has_failing_client_probe
+from console.cluster.routing.balancer_clients import has_clients
+from console.cluster.routing.virtual_addresses import find_client_fault, is_silent_unlike_peers
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, ServiceState, Severity, Snapshot
 from console.cluster.snapshot.evidence import Evidence, HostFact
 from console.values.reason import ReasonCode, classify
@@ -52,7 +52,7 @@ HOST_ACTIONS = ("restart", "reload", "resync", "move-address")
 
 def list_actions(
     finding: Finding, proposal: NextStep, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
-) -> list[Candidate]:
+) -> list[PossibleStep]:
     """`proposal` is the step that the finding names itself; its action is planned like any other."""
     # Nothing can be repaired on a silent machine, but there may be a way around what its loss has stopped.
     outages = [f for f in snapshot.findings if f.cause == finding.key and f.severity is Severity.CRITICAL]
@@ -65,7 +65,9 @@ def list_actions(
         need = Need.OPTIONAL if is_return_of_peer else Need.REQUIRED
         remark = " after the backup" if proposal.action == "release-backup-lock" else ""
         is_early = finding.severity is not Severity.CRITICAL and _returns_unrepaired_node(proposal, snapshot)
-        candidates.append(Candidate(proposal.action, proposal.target, need, remark=remark, needs_correction=is_early))
+        candidates.append(
+            PossibleStep(proposal.action, proposal.target, need, remark=remark, needs_correction=is_early)
+        )
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
     candidates += (addition for fault in faults for addition in list_servers_to_add(fault, snapshot))
@@ -98,7 +100,7 @@ def _is_step_down_doubtful(suspects: tuple[str, ...], snapshot: Snapshot) -> boo
     return bool(list_lost_voters(snapshot)) or len(running) == 1
 
 
-def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
+def _may_stay_out(candidate: PossibleStep, snapshot: Snapshot) -> bool:
     """A server that is in maintenance, or has no weight, may need a second step after this one.
 
     A change of its state also misses the clients of a load balancer that cannot be read.
@@ -114,7 +116,7 @@ def _may_stay_out(candidate: Candidate, snapshot: Snapshot) -> bool:
     return candidate.action in ("start", "set-weight") and is_out_of_service(server)
 
 
-def _shorten_wait_for_sessions(candidate: Candidate, snapshot: Snapshot) -> Candidate:
+def _shorten_wait_for_sessions(candidate: PossibleStep, snapshot: Snapshot) -> PossibleStep:
     """The sessions of a server that hangs may never end, so the operator is asked sooner whether to end them."""
     server = snapshot.find_app_server(candidate.target)
     if candidate.action in ("drain", "maint", "restart") and server and is_stalled(server):
@@ -124,7 +126,7 @@ def _shorten_wait_for_sessions(candidate: Candidate, snapshot: Snapshot) -> Cand
 
 def _list_repairs(
     finding: Finding, name: str, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
-) -> Iterator[Candidate]:
+) -> Iterator[PossibleStep]:
     node = snapshot.find_node(name)
     member = snapshot.find_member(name)
     part = member or snapshot.find_app_server(name)
@@ -135,17 +137,17 @@ def _list_repairs(
         is_port_taken = any(fact.kind == ClueKind.LISTENER for fact in facts)
         # A failed start of a member leads to a resync, so its error is looked at first.
         has_own_error = any(fact.is_own_failure for fact in facts) if member else node.is_in_restart_loop
-        yield Candidate("start", name, Need.REQUIRED, needs_correction=has_own_error or is_port_taken)
+        yield PossibleStep("start", name, Need.REQUIRED, needs_correction=has_own_error or is_port_taken)
         start = attempts.find_used_up("start", name)
         has_failed_itself = start and (start.has_service_exited or has_own_error or node.is_in_restart_loop)
         if member and has_failed_itself and not is_port_taken and not any(fact.resource for fact in facts):
             remark = " if its data is damaged; otherwise correct the error there, and start it"
-            yield Candidate("resync", name, Need.OPTIONAL, remark=remark)
+            yield PossibleStep("resync", name, Need.OPTIONAL, remark=remark)
     elif roles := list_silent_roles(name, snapshot):
         does_any_serve = any(server.is_serving for server in snapshot.app_servers)
         servers = filter(None, map(snapshot.find_app_server, roles if does_any_serve else ()))
         yield from (_make_detour("maint", server.name) for server in servers if _gets_clients_while_unhealthy(server))
-        yield Candidate("restart", name, Need.POSSIBLE, needs_correction=True)
+        yield PossibleStep("restart", name, Need.POSSIBLE, needs_correction=True)
     elif server := snapshot.find_app_server(name):
         yield from _list_for_server(finding, server, suspects, snapshot, attempts)
     elif balancer := snapshot.find_balancer(name):
@@ -160,7 +162,7 @@ def _list_host_facts(finding: Finding, name: str, snapshot: Snapshot) -> list[Ho
 
 def _list_for_server(
     finding: Finding, server: AppServer, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
-) -> Iterator[Candidate]:
+) -> Iterator[PossibleStep]:
     name = server.name
     is_unrepaired = finding.code == UNREPAIRED_CODE
     hold = snapshot.find_hold(name)
@@ -174,7 +176,7 @@ def _list_for_server(
     outlook = f"put {name} back into service" if is_out_of_service(server) else ""
     evidence = get_evidence(finding, snapshot)
     if not find_outside_cause(evidence, suspects, snapshot):
-        yield Candidate(
+        yield PossibleStep(
             "restart",
             name,
             Need.POSSIBLE,
@@ -184,7 +186,7 @@ def _list_for_server(
         )
     if is_unrepaired and server.health is Health.UP:
         remark = "; it is taken out again if requests fail"
-        yield Candidate("ready", name, Need.REQUIRED, remark=remark, needs_correction=True)
+        yield PossibleStep("ready", name, Need.REQUIRED, remark=remark, needs_correction=True)
 
 
 def _can_restart_help(server: AppServer, suspects: tuple[str, ...], evidence: Evidence, attempts: Attempts) -> bool:
@@ -221,8 +223,8 @@ def _gets_clients_while_unhealthy(server: AppServer) -> bool:
     return is_unchecked or (may_pass_checks and any(entry.fault for entry in used))
 
 
-def _make_detour(action: str, server: str) -> Candidate:
-    return Candidate(action, server, Need.OPTIONAL, outlook=f"repair {server}, and put it back into service")
+def _make_detour(action: str, server: str) -> PossibleStep:
+    return PossibleStep(action, server, Need.OPTIONAL, outlook=f"repair {server}, and put it back into service")
 
 
 def _fails_clients(server: AppServer) -> bool:
@@ -241,7 +243,7 @@ def _has_restart_helped(suspects: tuple[str, ...], snapshot: Snapshot, attempts:
     return any(server.is_serving for server in filter(None, map(snapshot.find_app_server, names)))
 
 
-def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot) -> Iterator[Candidate]:
+def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot) -> Iterator[PossibleStep]:
     """A reload opens closed frontends, and loads a renewed certificate. It does not help against what it has loaded."""
     name = balancer.name
     is_unrepaired = bool(find_unrepaired_fault(snapshot, name))
@@ -250,15 +252,15 @@ def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot)
     if balancer.health is not Health.UP:
         still_hangs = is_unrepaired and classify(balancer.reason).code is ReasonCode.NO_ANSWER
         if balancer.health is Health.DOWN or still_hangs or has_failing_client_probe(name, snapshot):
-            yield Candidate("restart", name, Need.POSSIBLE, outlook=outlook)
+            yield PossibleStep("restart", name, Need.POSSIBLE, outlook=outlook)
     elif finding.code == "address-without-holder" and balancer.failover and not balancer.failover.is_running:
-        yield Candidate("start", name, Need.OPTIONAL)
+        yield PossibleStep("start", name, Need.OPTIONAL)
     elif is_silent_unlike_peers(snapshot, name) or (is_unrepaired and is_suspended):
         # A standby that has failed no client may only be behind a firewall.
         does_hang = is_unrepaired or is_suspended or finding.severity is Severity.CRITICAL
-        yield Candidate("restart", name, Need.POSSIBLE, outlook=outlook, needs_correction=not does_hang)
+        yield PossibleStep("restart", name, Need.POSSIBLE, outlook=outlook, needs_correction=not does_hang)
     elif any(frontend.closed for frontend in balancer.facts.frontends):
-        yield Candidate("reload", name, Need.POSSIBLE)
+        yield PossibleStep("reload", name, Need.POSSIBLE)
     elif _fails_requests(finding, balancer, snapshot):
         has_old_files = (balancer.uptime_s or 0) > RECENT_RELOAD_S
         has_servers = any(e.serving and e.balancer == name for s in snapshot.app_servers for e in s.entries)
@@ -266,9 +268,9 @@ def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot)
         can_help = name in get_evidence(finding, snapshot).outdated_nodes or (
             has_old_files and has_servers and not is_full
         )
-        yield Candidate("reload", name, Need.POSSIBLE, needs_correction=not can_help)
+        yield PossibleStep("reload", name, Need.POSSIBLE, needs_correction=not can_help)
     elif is_unrepaired and finding.severity is not Severity.CRITICAL:
-        yield Candidate("start", name, Need.REQUIRED, needs_correction=True)
+        yield PossibleStep("start", name, Need.REQUIRED, needs_correction=True)
 
 
 def _is_suspended(finding: Finding, name: str, snapshot: Snapshot) -> bool:
@@ -285,7 +287,7 @@ def _fails_requests(finding: Finding, balancer: Balancer, snapshot: Snapshot) ->
     return is_counted or finding.severity is Severity.CRITICAL or bool(host and find_client_fault(snapshot, host))
 
 
-def _list_for_member(finding: Finding, member: Member, snapshot: Snapshot) -> Iterator[Candidate]:
+def _list_for_member(finding: Finding, member: Member, snapshot: Snapshot) -> Iterator[PossibleStep]:
     """If its process has ended and its service runs, it was restarted already. A loop may be read as running."""
     if is_member_lost(snapshot, member):
         has_ended = any(fact.kind == ClueKind.EXIT for fact in _list_host_facts(finding, member.name, snapshot))
@@ -293,4 +295,4 @@ def _list_for_member(finding: Finding, member: Member, snapshot: Snapshot) -> It
         evidence = get_evidence(finding, snapshot)
         if find_wrong_listener(evidence, (member.name,)):
             needs_person = member.name not in evidence.outdated_nodes
-        yield Candidate("restart", member.name, Need.POSSIBLE, needs_correction=needs_person)
+        yield PossibleStep("restart", member.name, Need.POSSIBLE, needs_correction=needs_person)

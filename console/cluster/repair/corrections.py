@@ -1,6 +1,5 @@
 """What a person must do on a host: what was measured comes first, then the error of the program, then where to look."""
 
-from console.cluster.fault_tolerance.virtual_addresses import find_client_fault, is_silent_unlike_peers
 from console.cluster.repair.measured_causes import (
     Correction,
     find_outside_cause,
@@ -9,6 +8,7 @@ from console.cluster.repair.measured_causes import (
     find_wrong_listener,
 )
 from console.cluster.repair.suspects import list_silent_roles, list_unreached_servers, may_be_recovering, name_hosts
+from console.cluster.routing.virtual_addresses import find_client_fault, is_silent_unlike_peers
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence
 from console.cluster.snapshot.machines import get_machine_name

@@ -2,43 +2,45 @@
 
 from collections.abc import Iterator
 
-from console.cluster.fault_tolerance.elections import list_needed_locked_voters
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
-from console.cluster.fault_tolerance.serving import (
+from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
+from console.cluster.findings.history import ELECTION_CODE
+from console.cluster.findings.steps import list_backend_peers, list_unrepaired_servers
+from console.cluster.repair.corrections import get_evidence
+from console.cluster.repair.possible_step import MAX_PLANNED_NODES, Need, PossibleStep
+from console.cluster.replication.elections import list_needed_locked_voters
+from console.cluster.routing.serving import (
     find_failing_servers,
     group_by_backend,
     list_servers_of_empty_backends,
 )
-from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
-from console.cluster.findings.finding import DATABASE_LAYERS, REQUEST_LAYERS, Layer, get_layer
-from console.cluster.findings.history import ELECTION_CODE
-from console.cluster.findings.steps import list_backend_peers, list_unrepaired_servers
-from console.cluster.repair.candidate import MAX_PLANNED_NODES, Candidate, Need
-from console.cluster.repair.corrections import get_evidence
+from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, ReplicaSet, Severity, Snapshot
 from console.cluster.text import join_names
 
 
-def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
+def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[PossibleStep]:
     """A healthy server that is not used, another load balancer, or another Primary."""
     is_critical = finding.severity is Severity.CRITICAL
     if is_critical and get_layer(finding) in (Layer.BALANCER, Layer.POOL, Layer.ADDRESS):
         for name in _list_servers_ready_elsewhere(snapshot)[:MAX_PLANNED_NODES]:
-            yield Candidate("ready", name, Need.OPTIONAL)
+            yield PossibleStep("ready", name, Need.OPTIONAL)
     for shared in list_virtual_addresses(snapshot) if is_critical else ():
         if tuple(shared.holders) == suspects and len(suspects) == 1:
             [name] = suspects
-            others = join_names((host.node for host in shared.list_candidates(name)), "or")
+            others = join_names((host.node for host in shared.list_possible_steps(name)), "or")
             outlook = f"repair {name}, and start it"
-            yield Candidate("move-address", name, Need.OPTIONAL, remark=f" to {others}", outlook=outlook)
+            yield PossibleStep("move-address", name, Need.OPTIONAL, remark=f" to {others}", outlook=outlook)
     primary = snapshot.replica_set.primary
     if primary and is_critical and finding.code == ELECTION_CODE:
         for name in _list_former_primaries_first(snapshot):
             outlook = "add all members to the servers' connection string"
-            yield Candidate("step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook)
+            yield PossibleStep(
+                "step-down", primary.name, Need.OPTIONAL, (("to", name),), f" in favour of {name}", outlook
+            )
     if get_layer(finding) in DATABASE_LAYERS:
         for name in _list_locks_against_election(snapshot.replica_set):
-            yield Candidate("release-backup-lock", name, Need.OPTIONAL, remark=" after the backup")
+            yield PossibleStep("release-backup-lock", name, Need.OPTIONAL, remark=" after the backup")
     if _lacks_server(finding, snapshot) or get_layer(finding) is Layer.POOL:
         yield from _list_weights_to_restore(finding, snapshot)
 
@@ -62,7 +64,7 @@ def has_no_weight(server: AppServer) -> bool:
     return {entry.weight for entry in server.known_pool_entries} == {0}
 
 
-def _list_weights_to_restore(finding: Finding, snapshot: Snapshot) -> Iterator[Candidate]:
+def _list_weights_to_restore(finding: Finding, snapshot: Snapshot) -> Iterator[PossibleStep]:
     """Only in the backends of the finding, or else in one that has no server."""
     is_about_backend = get_layer(finding) is Layer.POOL
     servers = list_backend_peers(snapshot, finding.subject) if is_about_backend else []
@@ -70,10 +72,10 @@ def _list_weights_to_restore(finding: Finding, snapshot: Snapshot) -> Iterator[C
     weightless = [server for server in servers if server.health is Health.UP and has_no_weight(server)]
     for server in weightless[:MAX_PLANNED_NODES]:
         if (weight := server.known_pool_entries[0].written_weight) != 0:
-            yield Candidate("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
+            yield PossibleStep("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
 
 
-def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]:
+def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[PossibleStep]:
     """They come after the repairs, because a server that a load balancer lacks may have been removed on purpose.
 
     One that was taken out for its fault may fail again, so only a backend without any server tries it.
@@ -84,17 +86,17 @@ def list_servers_to_add(finding: Finding, snapshot: Snapshot) -> list[Candidate]
     missing = {f.subject for f in snapshot.findings if f.fix_action == f"add-server {f.subject}"}
     with_backend = {server.name for server in snapshot.app_servers if server.entries}
     useless = with_backend - {server.name for server in list_servers_of_empty_backends(snapshot)}
-    candidates = [Candidate("add-server", name, Need.OPTIONAL) for name in sorted(missing - useless)]
+    candidates = [PossibleStep("add-server", name, Need.OPTIONAL) for name in sorted(missing - useless)]
     if finding.code == "no-serving-server":
         balancer, backend = finding.subject.split("/", 1)
         unrepaired = list_unrepaired_servers(snapshot)
         for server, _ in group_by_backend(snapshot).get((balancer, backend), ()):
             if server.name in unrepaired and server.health is Health.UP:
-                candidates.append(Candidate("ready", server.name, Need.OPTIONAL))
+                candidates.append(PossibleStep("ready", server.name, Need.OPTIONAL))
     return candidates[:MAX_PLANNED_NODES]
 
 
-def list_standbys_to_start(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[Candidate]:
+def list_standbys_to_start(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[PossibleStep]:
     """Clients fail on a running holder, and its address cannot move because the standby is down.
 
     They come after the repairs, because the address may need a second step to move. For the same reason, there are
@@ -108,9 +110,9 @@ def list_standbys_to_start(finding: Finding, suspects: tuple[str, ...], snapshot
     down = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.DOWN}
     outlook = f"move-address {holder.name}, if it keeps the address"
     for shared in list_virtual_addresses(snapshot, holder.name):
-        if shared.holders == [holder.name] and not shared.list_candidates(without=holder.name):
+        if shared.holders == [holder.name] and not shared.list_possible_steps(without=holder.name):
             for name in (host.node for host in shared.hosts if host.node in down):
-                yield Candidate("start", name, Need.OPTIONAL, outlook=outlook)
+                yield PossibleStep("start", name, Need.OPTIONAL, outlook=outlook)
 
 
 def _list_servers_ready_elsewhere(snapshot: Snapshot) -> list[str]:

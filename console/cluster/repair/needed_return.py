@@ -12,21 +12,21 @@ Nothing can be repaired on pw2, but `start lb1` ends the outage.
 
 from collections.abc import Iterator
 
-from console.cluster.fault_tolerance.balancer_clients import has_clients
+from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.fault_tolerance.redundancy import count_serving_servers
-from console.cluster.fault_tolerance.serving import list_servers_of_empty_backends
-from console.cluster.fault_tolerance.virtual_addresses import (
-    find_client_fault,
-    find_failover_status,
-    is_silent_unlike_peers,
-)
 from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.replica_set import find_peers_that_reach_member
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.steps import suggest_action
 from console.cluster.repair.suspects import may_be_recovering
-from console.cluster.service.requests import has_failing_client_probe
+from console.cluster.routing.balancer_clients import has_clients
+from console.cluster.routing.serving import list_servers_of_empty_backends
+from console.cluster.routing.virtual_addresses import (
+    find_client_fault,
+    find_failover_status,
+    is_silent_unlike_peers,
+)
 from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
 from console.values.reason import ReasonCode, classify
 

@@ -1,9 +1,9 @@
 """What a node fails when it is taken out of service. Its hold keeps that until the node is seen to work."""
 
-from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
 from console.cluster.findings.unrepaired_balancers import TEST_FAULT, find_unrepaired_fault
 from console.cluster.findings.unrepaired_servers import HEALTH_FAULT, REQUESTS_FAULT, find_server_fault
 from console.cluster.repair.suspects import list_suspects
+from console.cluster.routing.virtual_addresses import find_client_fault
 from console.cluster.snapshot import Health, Severity, Snapshot
 
 

@@ -1,12 +1,12 @@
 """The nodes on which a fault has to be repaired."""
 
-from console.cluster.fault_tolerance.balancer_clients import is_standby
-from console.cluster.fault_tolerance.serving import group_by_backend, is_reached_by_peer
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.findings.shared_faults import MAX_LISTED_NAMES
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.steps import find_working_balancer
+from console.cluster.routing.balancer_clients import is_standby
+from console.cluster.routing.serving import group_by_backend, is_reached_by_peer
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Member, ProbeFailure, ServiceState, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.outcomes import add_up

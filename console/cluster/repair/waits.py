@@ -7,12 +7,12 @@ are seen at once.
 from collections.abc import Sequence
 from datetime import timedelta
 
-from console.cluster.fault_tolerance.elections import is_electing
 from console.cluster.findings.causes import RECONNECTION_TIME
 from console.cluster.repair.actions import DETOUR_ACTIONS
 from console.cluster.repair.attempts import Attempt, Attempts
-from console.cluster.repair.candidate import Candidate, Need
 from console.cluster.repair.corrections import get_evidence
+from console.cluster.repair.possible_step import Need, PossibleStep
+from console.cluster.replication.elections import is_electing
 from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
 
 START_TIME = timedelta(seconds=30)
@@ -20,7 +20,11 @@ START_TIME = timedelta(seconds=30)
 
 
 def describe_wait(
-    finding: Finding, suspects: Sequence[str], candidates: Sequence[Candidate], snapshot: Snapshot, attempts: Attempts
+    finding: Finding,
+    suspects: Sequence[str],
+    candidates: Sequence[PossibleStep],
+    snapshot: Snapshot,
+    attempts: Attempts,
 ) -> str:
     """The instruction to wait; empty if there is no reason for it."""
     if attempts.running_change and (candidates or attempts.running_target in suspects):

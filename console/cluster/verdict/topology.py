@@ -6,10 +6,10 @@ from typing import TypeVar
 from msgspec.structs import replace
 
 from console.cluster.fault_tolerance.redundancy import count_serving_servers, describe_votes, measure_quorum
-from console.cluster.fault_tolerance.serving import is_serving
 from console.cluster.fault_tolerance.simulation import simulate_member_absence
 from console.cluster.findings.app import list_conflicting_pool_members
 from console.cluster.findings.pools import find_differing_values
+from console.cluster.routing.serving import is_serving
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Snapshot, SuccessState
 from console.cluster.text import format_grouped_by_value, join_names
 from console.values.immutable import Immutable

@@ -19,10 +19,10 @@ may be in the console's network. If the load balancers count errors for all requ
 from datetime import timedelta
 from enum import StrEnum
 
-from console.cluster.fault_tolerance.elections import describe_switch, is_switching_primary
+from console.cluster.availability.meter import RATE_WINDOW_S
+from console.cluster.availability.visibility import is_console_impaired
 from console.cluster.findings.finding import DIAGNOSIS_FAILED_CODE, affects_verdict
-from console.cluster.service.meter import RATE_WINDOW_S
-from console.cluster.service.visibility import is_console_impaired
+from console.cluster.replication.elections import describe_switch, is_switching_primary
 from console.cluster.snapshot import (
     Admin,
     AppServer,

@@ -14,13 +14,13 @@ from console.change.engine.reconcile import StepObservation, StepState
 from console.change.engine.run import Confirmation
 from console.change.journal import JournalError, RunState
 from console.change.journal.stage_numbers import describe_stage_key
-from console.change.model.plan import Plan, PlanError, describe_blocking_checks
 from console.change.runbook.context import check_no_runbook_is_running
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.stage_keys import get_stage_title
 from console.change.sharing.sharing import list_team_problems
 from console.change.sharing.work import list_shared_changes
 from console.change.takeover.transfer import Takeover
+from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.cluster.text import pluralize
 from console.system.error import OperatorError
 from console.team.summaries import SharedRun

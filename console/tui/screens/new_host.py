@@ -10,7 +10,7 @@ from textual.content import Content
 from textual.screen import ScreenResultType
 from textual.widgets import Button, Input
 
-from console.change.model.action import Action
+from console.change.values.action import Action
 from console.cluster.text import clean
 from console.config.editing import NewNode, save_node
 from console.inspection.new_node import draft_node_table

@@ -6,9 +6,9 @@ from functools import partial
 from textual.containers import VerticalScroll
 from textual.content import Content
 
-from console.change.model.plan import Plan
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.takeover.review import TakeoverReview
+from console.change.values.plan import Plan
 from console.presentation.field_names import name_fields_in_plan
 from console.presentation.plans import describe_risk
 from console.presentation.short_plan import present_short_plan

@@ -1,6 +1,6 @@
 """Symbols, words and colours for all states; no state is shown by colour alone, and unknown has its own."""
 
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import MemberState
 from console.cluster.verdict.topology import FailureDomain
 from console.presentation.rows import Status, StatusLevel

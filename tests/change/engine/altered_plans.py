@@ -13,9 +13,9 @@ from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.pools.operations import BackendServer, SetWeights
 from console.change.actions.pools.proofs import HasWeight
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, Step
+from console.change.values.events import EventKind
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan, Step
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World

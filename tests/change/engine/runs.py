@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import JournalError
-from console.change.model.events import Event, EventKind
-from console.change.model.plan import Plan
+from console.change.values.events import Event, EventKind
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, Hold
 from console.session import Session
 from console.values.outcome import Outcome

@@ -9,8 +9,8 @@ import pytest
 
 from console.api import Refused
 from console.change.engine.run import Confirmation, Run
-from console.change.model.client_impact import ClientImpact, PrimaryChange
-from console.change.model.events import EventKind
+from console.change.values.client_impact import ClientImpact, PrimaryChange
+from console.change.values.events import EventKind
 from console.cli.output.plan_text import print_event
 from console.cluster.snapshot import Traffic
 from console.presentation.plan_json import event_to_json

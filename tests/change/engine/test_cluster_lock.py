@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from console.change.engine.run import Confirmation
 from console.change.journal import Journal
 from console.change.journal.host_lock import HostLock, HostLockTaken
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin, Lease, SetChange
 from console.ports.protocols import Refused
 from console.session import Session

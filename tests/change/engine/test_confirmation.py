@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.api import Admin
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World

@@ -15,14 +15,14 @@ import pytest
 
 from console.api import Admin
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan
 from console.change.planning.registry import ACTIONS
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan
 from console.session import Session
 from plugins.memory import World
 from tests.change.action_cases import Example, load_case
 from tests.change.memory_session import memory_session
-from tests.model.observed import count_fatal_losses, list_servers
+from tests.reference_rules.observed import count_fatal_losses, list_servers
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

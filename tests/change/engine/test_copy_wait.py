@@ -14,11 +14,11 @@ import pytest
 
 from console.change.engine.proof_reader import ProofEvaluator
 from console.change.engine.run import MAX_EVENTS_WITH_PROGRESS, Confirmation, Run
-from console.change.model.events import EventKind
-from console.change.model.proof import ProofResult
 from console.change.planning.registry import find_action
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
+from console.change.values.events import EventKind
+from console.change.values.proof import ProofResult
 from console.cli.commands.change import follow_run
 from console.ports.protocols import Unclear
 from console.session import Session

@@ -6,7 +6,7 @@ from itertools import count
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.action import ParameterValue
+from console.change.values.action import ParameterValue
 from console.cluster.snapshot.member_clients import ConnectedClient, OpenRead
 from console.ports.protocols import Refused
 from console.session import Session

@@ -7,7 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.system.tasks import list_recent_failures
 from console.values.outcome import Outcome
 from tests.change.action_cases import start_confirmed

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
 from tests.change.engine.runs import YES, finished, last, read_kinds

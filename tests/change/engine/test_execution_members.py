@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.ports.protocols import Refused
 from console.session import Session
 from console.values.outcome import Outcome

@@ -8,7 +8,7 @@ import pytest
 from console.change.actions.sizes import resize
 from console.change.engine.run import Confirmation, Run
 from console.change.engine.sender import OPERATION_TIMEOUT_S
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin, Size
 from console.session import Session
 from console.values.outcome import Outcome

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from console.change.engine.run import Run
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session

@@ -8,7 +8,7 @@ import pytest
 
 from console.change.engine.run import Run
 from console.change.journal import Journal, Record
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
 from plugins.memory import WORLDS_BY_NAME, World

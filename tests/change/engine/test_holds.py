@@ -10,7 +10,7 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.change.journal.record import identify_writer
-from console.change.model.plan import PlannedHold, Step
+from console.change.values.plan import PlannedHold, Step
 from console.cli.commands.change import confirm_from_options
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect

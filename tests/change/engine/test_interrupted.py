@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from console.change.engine.interrupted import read_for_recovery
 from console.change.engine.run import Confirmation
 from console.change.journal.record import format_user_at_host
-from console.change.model.events import EventKind
-from console.change.model.plan import PlanError
+from console.change.values.events import EventKind
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin, Hold
 from console.cluster.snapshot.questions import StartQuestion
 from console.session import Session

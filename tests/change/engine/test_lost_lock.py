@@ -9,7 +9,7 @@ import pytest
 
 from console.change.actions.pools.operations import SetAdminState
 from console.change.engine.run import Run
-from console.change.model.operation import Operation, Wait
+from console.change.values.operation import Operation, Wait
 from console.cluster.snapshot import Admin
 from console.instances.plugin_instances import PluginInstances
 from console.session import Session

@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from console.change.engine.service_guard import ERROR_REPORTING_DELAY_S
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot.questions import StopQuestion
 from console.polling.polling import REFRESH_TIMEOUT_S
 from console.ports.protocols import Refused

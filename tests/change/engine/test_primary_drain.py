@@ -7,8 +7,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.events import Event
-from console.change.model.plan import Plan
+from console.change.values.events import Event
+from console.change.values.plan import Plan
 from console.cluster.snapshot.open_writes import OpenWrite, OpenWrites, WriteKind
 from console.ports.protocols import Refused
 from console.session import Session

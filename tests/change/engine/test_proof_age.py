@@ -7,8 +7,8 @@ import pytest
 
 from console.change.actions.pools.proofs import HasAdminState
 from console.change.engine.run import Confirmation
-from console.change.model.proof import ProofResult
 from console.change.planning.registry import find_action
+from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Admin, Snapshot
 from console.values.outcome import Outcome
 from tests.change.memory_session import memory_session

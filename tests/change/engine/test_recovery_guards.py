@@ -7,7 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.session import Session
 from console.values.outcome import Outcome

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from console.change.actions.pools.proofs import HasAdminState
 from console.change.engine.run import Confirmation, Run
-from console.change.model.plan import PlanError
-from console.change.model.proof import ProofResult
+from console.change.values.plan import PlanError
+from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
 from console.system.error import OperatorError

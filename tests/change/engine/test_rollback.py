@@ -7,7 +7,7 @@ import pytest
 
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.engine.run import Confirmation
-from console.change.model.operation import Operation
+from console.change.values.operation import Operation
 from console.cluster.snapshot.activity import Effect
 from console.session import Session
 from console.values.outcome import Outcome

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.session import Session
 from console.values.outcome import Outcome
 from tests.change.engine.altered_plans import make_step, make_wait, start_steps

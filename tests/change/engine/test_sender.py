@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.events import EventKind
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Refused, Unclear

@@ -14,9 +14,9 @@ from msgspec.structs import replace
 from console.change.actions.balancers.operations import StartOrStopFailoverService
 from console.change.actions.members.operations import StepDown
 from console.change.engine.run import Run
-from console.change.model.events import EventKind
-from console.change.model.operation import Operation
-from console.change.model.plan import Step
+from console.change.values.events import EventKind
+from console.change.values.operation import Operation
+from console.change.values.plan import Step
 from console.cli.commands.change import follow_run
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, AnswerCounters, Health, ServiceState, SuccessState

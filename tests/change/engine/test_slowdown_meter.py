@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.engine.slowdown_meter import SlowdownMeter
-from console.change.model.client_impact import ClientImpact
+from console.change.values.client_impact import ClientImpact
 from console.cluster.snapshot import AnswerCounters, BalancerFacts, Probe, Route, Snapshot, Traffic
 from tests.cluster.pictures import calm
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Run
-from console.change.model.events import EventKind
 from console.change.runbook.operator import Answer, StageQuestion
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.session import Session
 from console.system.waiting import wait_until

@@ -10,9 +10,9 @@ from console.change.actions.members.operations import StepDown
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.pools.proofs import HasWeight
 from console.change.engine.run import Run
-from console.change.model.events import EventKind
-from console.change.model.operation import Wait
-from console.change.model.proof import ProofResult
+from console.change.values.events import EventKind
+from console.change.values.operation import Wait
+from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Snapshot
 from console.session import Session
 from console.values.outcome import Outcome

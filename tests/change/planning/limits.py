@@ -5,7 +5,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Health, Snapshot
 from tests.cluster.pictures import (
     calm,
@@ -17,7 +17,7 @@ from tests.cluster.pictures import (
     with_spare_server,
 )
 from tests.cluster.replica_sets import with_lost
-from tests.model.questions import Question
+from tests.reference_rules.questions import Question
 
 CALM = with_spare(calm())
 ALONE = with_lost(with_lost(CALM, "db1"), "db3")

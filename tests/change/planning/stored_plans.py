@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 from enum import Enum
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
-from console.change.model.operation import Operation, Wait
-from console.change.model.plan import Plan
-from console.change.model.proof import Proof
 from console.change.planning.plan_storage import index_classes_by_tag
 from console.change.planning.registry import ACTIONS
+from console.change.values.operation import Operation, Wait
+from console.change.values.plan import Plan
+from console.change.values.proof import Proof
 from tests.cluster.pictures import calm
 
 OPS, PROOFS = index_classes_by_tag(Operation), index_classes_by_tag(Proof)

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from console.change.actions.members import step_down_to
 from console.change.actions.members.candidate import check_spare_can_join
 from console.change.actions.sizes.checks import check_resize_allowed
-from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
 from tests.change.planning.limits import (
     ADD,

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.actions.pools.proofs import HasAdminState
 from console.change.engine.run import Confirmation
-from console.change.model.operation import Wait
+from console.change.values.operation import Wait
 from console.values.outcome import Outcome
 from tests.change.memory_session import memory_session
 

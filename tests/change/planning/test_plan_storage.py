@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 import rfc8785
 
-from console.change.model.plan import Plan, Step
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan, encode_plan
+from console.change.values.plan import Plan, Step
 from tests.change.action_cases import Example, parametrize_examples
 from tests.change.memory_session import memory_session
 from tests.change.planning.stored_plans import OPS, PROOFS, built, plan_with

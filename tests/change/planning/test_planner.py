@@ -21,9 +21,9 @@ from tests.cluster.pictures import (
     with_spares,
 )
 from tests.cluster.replica_sets import with_locks
-from tests.model.balancer_simulation import make_snapshot
-from tests.model.balancers import Host, Site
-from tests.model.questions import _make_plugins
+from tests.reference_rules.balancer_simulation import make_snapshot
+from tests.reference_rules.balancers import Host, Site
+from tests.reference_rules.questions import _make_plugins
 
 
 def make_pair(standby: str = "standby") -> Snapshot:

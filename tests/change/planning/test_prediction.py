@@ -2,8 +2,8 @@
 
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.nodes.proofs import HasServiceState
-from console.change.model.plan import Step
 from console.change.planning.prediction import predict_rollback_outage
+from console.change.values.plan import Step
 from console.cluster.snapshot import Health, MemberState, ServiceState
 from tests.cluster.pictures import calm, with_member
 

@@ -11,7 +11,7 @@ from console.change.actions.nodes.checks import check_service, check_service_per
 from console.change.actions.pools.checks import check_balancers
 from console.change.actions.sizes.checks import check_resize_allowed
 from console.change.engine.run import Confirmation
-from console.change.model.plan import SLOW_READ_FIX
+from console.change.values.plan import SLOW_READ_FIX
 from console.cluster.snapshot import Health, ServiceState, Size
 from console.values.freshness import NOT_READ_YET_REASON
 from console.values.outcome import Outcome

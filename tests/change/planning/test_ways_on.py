@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 import console.change
-from console.change.model.plan import Check, Plan, PlanError
 from console.change.planning.registry import ACTIONS
+from console.change.values.plan import Check, Plan, PlanError
 from console.cluster.snapshot import Admin
 from console.session import Session
 from plugins.memory import World

@@ -10,9 +10,9 @@ from unittest.mock import patch
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal.record import identify_writer
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan, PlanError
 from console.change.takeover.transfer import Takeover
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Admin
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir

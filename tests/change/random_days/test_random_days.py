@@ -20,9 +20,9 @@ from console.change.actions.members.operations import Reconfigure
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
 from console.change.journal.record import identify_writer
-from console.change.model.events import EventKind
-from console.change.model.operation import Operation
-from console.change.model.plan import Plan, PlanError
+from console.change.values.events import EventKind
+from console.change.values.operation import Operation
+from console.change.values.plan import Plan, PlanError
 from plugins.memory import World
 from tests.change.random_days.day import CLUSTER, Command, Day, read_plan
 from tests.virtual_time import TASK_FACTORIES

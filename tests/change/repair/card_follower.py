@@ -6,7 +6,7 @@ import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 
-from console.change.model.plan import describe_blocking_checks
+from console.change.values.plan import describe_blocking_checks
 from console.cluster.findings.finding import NextStep
 from console.cluster.findings.titles import make_title
 from console.cluster.verdict.next_step import suggest_next_step

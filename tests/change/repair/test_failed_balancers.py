@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from console.api import Clue, ClueKind, ProbeFailure, ProbeReply, describe_timeout
-from console.change.model.plan import describe_blocking_checks
+from console.change.values.plan import describe_blocking_checks
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.polling.starvation import StallDetector
 from console.presentation.card import present_card

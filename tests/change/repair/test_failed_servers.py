@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.plan import describe_blocking_checks
+from console.change.values.plan import describe_blocking_checks
 from console.cluster.verdict.next_step import suggest_next_step
 from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.repair.site import Site

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from console.cluster.repair.candidates import NETWORK_INSTRUCTION
+from console.cluster.repair.possible_steps import NETWORK_INSTRUCTION
 from console.cluster.verdict.next_step import list_faults, suggest_next_step
 from console.system.waiting import wait_until
 from tests.change.action_cases import complete

@@ -12,9 +12,9 @@ from console.cluster.repair.own_step import propose_step
 from console.cluster.snapshot import Health, MemberState, Probe, ProbeFailure, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.repair import Repair
 from console.cluster.verdict.next_step import list_faults
+from tests.cluster.availability.site import Site
+from tests.cluster.availability.test_requests import with_probes
 from tests.cluster.pictures import calm, failing, with_member, with_node, with_pools, with_server
-from tests.cluster.service.site import Site
-from tests.cluster.service.test_requests import with_probes
 from tests.cluster.small_site import NO_ANSWER, make_small_site, switch_off
 from tests.tui.fakes import StillSession
 

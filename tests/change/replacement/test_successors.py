@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
+from console.change.values.plan import PlanError
 from console.presentation.card import list_causes
 from console.system.error import OperatorError
 from plugins.memory import world

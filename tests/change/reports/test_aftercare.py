@@ -8,8 +8,6 @@ import msgspec
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.action import ParameterValue, ReverseAction
-from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
 from console.change.reports.aftercare import (
     Baseline,
@@ -18,6 +16,8 @@ from console.change.reports.aftercare import (
     compare_with_baseline,
     is_change_to_blame,
 )
+from console.change.values.action import ParameterValue, ReverseAction
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import assess_impact
 from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Admin, BalancerFacts, Route, ServiceState, Size, Traffic

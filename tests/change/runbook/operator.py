@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from console.change.engine.run import Confirmation
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
+from console.change.values.action import ParameterValue
 from console.session import Session
 
 

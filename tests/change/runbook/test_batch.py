@@ -1,9 +1,9 @@
 """One action for several targets has the same parameters as for one."""
 
-from console.change.model.action import ParameterValue
 from console.change.planning.registry import find_action
 from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.operator import StageTask
+from console.change.values.action import ParameterValue
 from tests.cluster.pictures import calm
 
 

@@ -8,11 +8,11 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.change.journal.record import format_user_at_host
-from console.change.model.plan import PlanError
 from console.change.runbook import approval as approving
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
 from console.change.runbook.progress import get_runbook_run
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin
 from console.session import Session
 from console.values.outcome import Outcome

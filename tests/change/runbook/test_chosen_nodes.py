@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import RunbookEvent
+from console.change.values.action import ParameterValue
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.session import Session
 from tests.change.memory_session import memory_session

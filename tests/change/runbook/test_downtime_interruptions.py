@@ -11,7 +11,7 @@ from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, StageQuestion
 from console.cli.commands.runbook_run import TerminalOperator
-from console.cluster.fault_tolerance.downtime import is_in_downtime
+from console.cluster.routing.downtime import is_in_downtime
 from console.presentation.card import present_card
 from console.session import Session
 from console.system.tasks import TaskOwner

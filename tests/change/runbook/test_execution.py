@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.events import EventKind
-from console.change.model.plan import PlanError
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import RunbookEvent, StageTask
 from console.change.runbook.progress import get_runbook_run, list_runbook_runs
+from console.change.values.events import EventKind
+from console.change.values.plan import PlanError
 from console.session import Session
 from tests.change.memory_session import memory_session
 from tests.change.runbook.examples import TEXT, VALUES

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 
 from console.api import Admin, Health, Hold, LeaseView, Reason, ReasonCode, Refused
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
 from console.change.planning.data_wait import MAX_WAIT_S, FreshDataWaiter
 from console.change.planning.registry import ACTIONS
 from console.change.sharing.checks import HOLDS_CHECK_NAME, RUNS_CHECK_NAME
+from console.change.values.plan import Plan
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World

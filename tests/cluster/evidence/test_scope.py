@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from console.cluster.evidence.scope import choose_scope
 from console.cluster.snapshot import Probe, ProbeFailure
 from console.values.reason import Reason, ReasonCode
-from tests.cluster.service.test_requests import SILENT, idle, with_probes
+from tests.cluster.availability.test_requests import SILENT, idle, with_probes
 
 
 @pytest.mark.parametrize(

@@ -2,14 +2,14 @@
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.candidates import list_candidates
 from console.cluster.fault_tolerance.simulation import simulate_server_added
+from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 
 
 def predict_successor(snapshot: Snapshot) -> str | None:
     """The name of the member that is likely to take over after a step-down, or None."""
-    return next((c.member for c in list_candidates(snapshot) if c.is_eligible), None)
+    return next((c.member for c in list_successors(snapshot) if c.is_eligible), None)
 
 
 def with_spare_in_service(snapshot: Snapshot, name: str) -> Snapshot:

@@ -4,16 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.configuration import list_member_configs
-from console.cluster.fault_tolerance import oplog, reachability, simulation
-from console.cluster.fault_tolerance.candidates import (
-    list_candidates,
-    list_electable_members,
-    list_up_to_date_members,
-    predict_primary,
-)
+from console.cluster.fault_tolerance import simulation
 from console.cluster.fault_tolerance.capacity import estimate_peak_load, sum_session_limits
-from console.cluster.fault_tolerance.primary import explain_unknown_primary
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import (
     count_serving_servers,
     measure_fault_tolerance,
@@ -21,7 +13,16 @@ from console.cluster.fault_tolerance.redundancy import (
     measure_redundancy,
 )
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact, check_oplog_window
-from console.cluster.fault_tolerance.write_concern import (
+from console.cluster.replication import oplog, reachability
+from console.cluster.replication.primary import explain_unknown_primary
+from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.replication.successors import (
+    list_electable_members,
+    list_successors,
+    list_up_to_date_members,
+    predict_primary,
+)
+from console.cluster.replication.write_concern import (
     derive_implicit_write_concern,
     explain_unmet_concern,
     find_write_concern_change,
@@ -87,14 +88,14 @@ def test_which_load_balancers_count() -> None:
     ],
 )
 def test_the_order_of_candidates(snapshot: Snapshot, order: str) -> None:
-    assert [candidate.member for candidate in list_candidates(snapshot)] == order.split()
+    assert [candidate.member for candidate in list_successors(snapshot)] == order.split()
 
 
 def test_a_freeze_does_not_hide_other_reasons() -> None:
     frozen = replace(
         vary(CALM, "db3", priority=0), election_freezes=(Bar(address=CALM.find_member("db3").address, until=CALM.at),)
     )
-    assert [part.name for part in list_candidates(frozen)[-1].criteria if not part.ok] == ["priority", "election"]
+    assert [part.name for part in list_successors(frozen)[-1].criteria if not part.ok] == ["priority", "election"]
 
 
 @pytest.mark.parametrize(

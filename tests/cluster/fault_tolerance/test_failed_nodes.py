@@ -6,8 +6,8 @@ from msgspec.structs import replace
 from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless, is_member_lost, is_server_useless
 from console.cluster.snapshot import Fault, Health, Probe, ProbeFailure, ServiceState, SuccessState, Traffic
 from console.values.reason import describe_timeout
-from tests.cluster.fault_tolerance.test_virtual_addresses import HOLDER, ROUTER, STANDBY, make_snapshot
 from tests.cluster.pictures import calm, with_node
+from tests.cluster.routing.test_virtual_addresses import HOLDER, ROUTER, STANDBY, make_snapshot
 
 IDLE = {"traffic": Traffic()}
 CASES = {

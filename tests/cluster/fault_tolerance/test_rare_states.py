@@ -5,14 +5,15 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance import oplog, reachability, simulation
-from console.cluster.fault_tolerance.candidates import ignore_transient_lag, list_electable_members
-from console.cluster.fault_tolerance.primary import explain_unknown_primary
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.cluster.fault_tolerance import simulation
 from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance, measure_quorum, measure_redundancy
-from console.cluster.fault_tolerance.serving import find_unusual_weights, format_weight
 from console.cluster.fault_tolerance.whatif import check_oplog_window
-from console.cluster.fault_tolerance.write_concern import describe_blocking_locks
+from console.cluster.replication import oplog, reachability
+from console.cluster.replication.primary import explain_unknown_primary
+from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.replication.successors import ignore_transient_lag, list_electable_members
+from console.cluster.replication.write_concern import describe_blocking_locks
+from console.cluster.routing.serving import find_unusual_weights, format_weight
 from console.cluster.snapshot import Health, MemberState, ReplicaSet, Snapshot
 from tests.cluster.fault_tolerance.replica_sets import ARBITER, CALM, FIVE, WITH_NON_VOTER, join, vary
 from tests.cluster.pictures import primary_lost, with_frontend, with_pools

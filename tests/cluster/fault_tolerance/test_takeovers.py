@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from console.change.actions.balancers.handover import assess_balancer_downtime
 from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
 from console.cluster.fault_tolerance.whatif import SafetyGrade
-from tests.cluster.fault_tolerance.test_virtual_addresses import CALM, HOLDER, ROUTER, STANDBY
+from tests.cluster.routing.test_virtual_addresses import CALM, HOLDER, ROUTER, STANDBY
 
 
 @pytest.mark.parametrize(

@@ -11,9 +11,9 @@ from console.cluster.snapshot import Health, Probe, ProbeFailure, ServiceState, 
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.verdict.next_step import suggest_next_step
 from console.values.reason import Reason, ReasonCode, describe_timeout
+from tests.cluster.availability.test_requests import with_console
 from tests.cluster.faults import with_traffic
 from tests.cluster.pictures import calm, with_balancer, with_member, with_pools
-from tests.cluster.service.test_requests import with_console
 
 ADDRESSES = ("192.0.2.100",)
 

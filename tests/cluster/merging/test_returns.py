@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from console.cluster.fault_tolerance.reachability import find_broken_links
 from console.cluster.layout import Layout
 from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.replication.reachability import find_broken_links
 from console.cluster.snapshot import Health, MemberState
 from tests.cluster.merging.member_views import NODES, PEERS, peer, view
 from tests.cluster.pictures import AT

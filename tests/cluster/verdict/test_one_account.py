@@ -5,11 +5,11 @@ from functools import reduce
 import pytest
 from msgspec.structs import replace
 
+from console.cluster.availability.visibility import SilenceTracker
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import BalancerLine, Layout
 from console.cluster.merging.observation_store import ObservationStore, assess_snapshot
 from console.cluster.repair.suspects import list_suspects
-from console.cluster.service.visibility import SilenceTracker
 from console.cluster.snapshot import (
     Admin,
     BalancerFacts,
@@ -29,14 +29,14 @@ from console.ports.protocols import ProbeReply
 from console.presentation.card import list_causes
 from console.presentation.incidents import find_latest_incident, present_incident
 from console.values.reason import Reason, ReasonCode
+from tests.cluster.availability.site import summarize
+from tests.cluster.availability.test_requests import SERVERS, SILENT, WORKING, with_console, with_probes
 from tests.cluster.evidence.situations import Situation
-from tests.cluster.fault_tolerance.test_virtual_addresses import ADDRESS, HOLDER, STANDBY, STOPPED, make_snapshot
 from tests.cluster.findings.holds import HOLD
 from tests.cluster.incidents.series import at, kill
 from tests.cluster.incidents.test_steady_faults import TIMEOUT, fail_probes, hang, list_incidents, watch
 from tests.cluster.pictures import calm, with_balancer, with_node, with_pools
-from tests.cluster.service.site import summarize
-from tests.cluster.service.test_requests import SERVERS, SILENT, WORKING, with_console, with_probes
+from tests.cluster.routing.test_virtual_addresses import ADDRESS, HOLDER, STANDBY, STOPPED, make_snapshot
 from tests.cluster.small_site import make_small_site, switch_off
 
 MISSING_CHAIN = Reason("TLS: unable to get local issuer certificate", ReasonCode.TLS)

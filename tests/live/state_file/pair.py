@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from pathlib import Path
 
 from console.change.engine.run import Confirmation, Run
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Finding
 from console.config.clusterfile import ClusterFile
 from console.lab import programs

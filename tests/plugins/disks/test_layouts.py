@@ -7,9 +7,9 @@ import pytest
 
 from console import api
 from console.cluster.sizing import GIB, MIB
+from tests.contract.fake_vendors.host import ReplayHost, said
+from tests.contract.fake_vendors.proxmox import TOKEN, Proxmox
 from tests.contract.libvirt import CONNECT, virsh
-from tests.contract.replay.host import ReplayHost, said
-from tests.contract.replay.proxmox import TOKEN, Proxmox
 from tests.plugins.disks.planning import grow, make_disk, plan_growth
 from tests.plugins.support.http_server import serving
 

@@ -11,7 +11,7 @@ from plugins.haproxy.answers import ParseError, parse_info, parse_server_states,
 from plugins.haproxy.config import parse_config, read_config
 from plugins.haproxy.runtime import RuntimeApi
 from plugins.haproxy.servers import parse_pool_members
-from tests.contract.replay.host import ReplayHost, said
+from tests.contract.fake_vendors.host import ReplayHost, said
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
 

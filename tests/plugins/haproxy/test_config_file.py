@@ -10,7 +10,7 @@ from console.ports.protocols import Completed
 from plugins._shared.host.textfile import TextFile
 from plugins.haproxy import HAProxy
 from plugins.haproxy.config_file import ConfigurationFile, extract_error
-from tests.contract.replay.host import ReplayHost, said
+from tests.contract.fake_vendors.host import ReplayHost, said
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
 

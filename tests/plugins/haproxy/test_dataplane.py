@@ -14,8 +14,8 @@ from console.ports.protocols import Refused, Unclear
 from console.ports.secrets import Secret
 from plugins.haproxy_dataplane import DataPlane
 from plugins.haproxy_dataplane.model import BackendSection, make_pool_member
-from tests.contract.replay import dataplane as replayed
-from tests.contract.replay.server import replaying
+from tests.contract.fake_vendors import dataplane as replayed
+from tests.contract.fake_vendors.server import replaying
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
 

@@ -3,7 +3,7 @@
 import pytest
 
 from console.api import AnswerCounters
-from console.cluster.service.counters import ZERO_COUNTERS, count_between
+from console.cluster.availability.counters import ZERO_COUNTERS, count_between
 from plugins.haproxy.answers import parse_stat
 from plugins.haproxy.config import parse_config
 from plugins.haproxy.traffic import read_balancer_traffic, read_counters

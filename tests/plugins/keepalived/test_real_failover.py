@@ -14,7 +14,7 @@ from console.change.actions.balancers.checks import check_successor_balancer
 from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
 from console.cluster.findings.virtual_addresses import detect_failing_failover_check, detect_failover_misconfiguration
 from plugins.keepalived.new_host import compare_hosts
-from tests.cluster.fault_tolerance.test_virtual_addresses import make_snapshot
+from tests.cluster.routing.test_virtual_addresses import make_snapshot
 from tests.plugins.keepalived.network import Host, Network
 
 pytestmark = [

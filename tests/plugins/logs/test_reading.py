@@ -19,7 +19,7 @@ from console.inspection.logs import read_log
 from plugins._logs.clock import HostClock, LocalTime
 from plugins._logs.position import find_end
 from plugins.command import CommandService
-from tests.contract.replay.host import said
+from tests.contract.fake_vendors.host import said
 from tests.plugins.support.log_reading import Follower, format_errors, make_plugins
 from tests.plugins.support.ssh_server import Network
 

@@ -11,8 +11,8 @@ from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Admin, Health
 from console.ports.plugins import Context
 from console.ports.protocols import Refused, Unclear
-from tests.contract.replay.nginx_plus import NginxPlus
-from tests.contract.replay.server import replaying
+from tests.contract.fake_vendors.nginx_plus import NginxPlus
+from tests.contract.fake_vendors.server import replaying
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
 

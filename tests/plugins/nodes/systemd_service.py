@@ -3,8 +3,8 @@
 from typing import Any
 
 from plugins.systemd import SystemdService
+from tests.contract.fake_vendors.systemd import UNIT, Systemd
 from tests.contract.nodes import made
-from tests.contract.replay.systemd import UNIT, Systemd
 
 
 def service(host: Systemd, **table: Any) -> SystemdService:

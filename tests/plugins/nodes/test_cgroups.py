@@ -9,8 +9,8 @@ from console.cluster.snapshot import Size
 from console.ports.plugins import Context
 from plugins._shared.host.cgroups import MIN_SAMPLE_INTERVAL_S, CgroupMeter
 from plugins._shared.host.node_commands import make_node_runner
+from tests.contract.fake_vendors.host import GIB, ReplayHost
 from tests.contract.podman import PodmanHost
-from tests.contract.replay.host import GIB, ReplayHost
 
 GROUP = "/system.slice/app.service"
 

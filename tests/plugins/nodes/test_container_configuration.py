@@ -6,9 +6,9 @@ import pytest
 
 from console.api import Completed, Refused, Use, Verification
 from plugins._shared.containers.configuration_check import prepare_test
+from tests.contract.fake_vendors.docker import NAME, PID, Docker
+from tests.contract.fake_vendors.host import said
 from tests.contract.nodes import made
-from tests.contract.replay.docker import NAME, PID, Docker
-from tests.contract.replay.host import said
 from tests.plugins.shared.test_permissions_sudo import text, with_sudo
 
 NGINX = "/docker-entrypoint.sh nginx -g 'daemon off;'"

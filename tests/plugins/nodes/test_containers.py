@@ -7,10 +7,10 @@ import pytest
 from console.cluster.snapshot import ServiceState, Size
 from console.ports.protocols import Completed, Refused
 from console.system.waiting import wait_until
+from tests.contract.fake_vendors.docker import NAME, Docker
+from tests.contract.fake_vendors.host import GIB, said
 from tests.contract.nodes import made
 from tests.contract.podman import LIMITS, podman
-from tests.contract.replay.docker import NAME, Docker
-from tests.contract.replay.host import GIB, said
 
 
 def of(host: Docker, port: str, **table: Any) -> Any:

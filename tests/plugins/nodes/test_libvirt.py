@@ -7,9 +7,9 @@ import pytest
 
 from console.api import Refused, Size
 from console.ports.protocols import Unclear
+from tests.contract.fake_vendors.host import ReplayHost, said
 from tests.contract.libvirt import CONNECT, VirshHost, virsh
 from tests.contract.nodes import made
-from tests.contract.replay.host import ReplayHost, said
 
 TABLE = {"domain": "test", "host": "kvm1", "connect": CONNECT}
 

@@ -5,8 +5,8 @@ import shlex
 import pytest
 
 from console.ports.protocols import Completed, ShellError
+from tests.contract.fake_vendors.host import ReplayHost, said
 from tests.contract.nodes import made
-from tests.contract.replay.host import ReplayHost, said
 
 HINT = (
     "Hint: You are currently not seeing messages from other users and the system.\n"

@@ -12,8 +12,8 @@ from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health, ServiceState, Size
 from console.cluster.views import HostView
 from console.ports.protocols import Refused, Unclear
+from tests.contract.fake_vendors.proxmox import MACHINE, TOKEN, Proxmox
 from tests.contract.nodes import made
-from tests.contract.replay.proxmox import MACHINE, TOKEN, Proxmox
 from tests.plugins.support.http_server import serving
 
 GIB = 2**30

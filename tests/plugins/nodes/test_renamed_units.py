@@ -7,8 +7,8 @@ import pytest
 from console.cluster.snapshot import ServiceState
 from console.instances.service_group import ServiceGroup
 from console.ports.protocols import Completed, Refused
-from tests.contract.replay.host import said
-from tests.contract.replay.systemd import Systemd
+from tests.contract.fake_vendors.host import said
+from tests.contract.fake_vendors.systemd import Systemd
 from tests.plugins.nodes.systemd_service import service
 
 

@@ -14,8 +14,8 @@ from console.inspection.site_certificates import find_defect
 from plugins._shared.host.local import LocalShell
 from plugins.probe import URLProbe
 from plugins.systemd import SystemdService
+from tests.contract.fake_vendors.host import said
 from tests.contract.nodes import made
-from tests.contract.replay.host import said
 from tests.live.sites.processes import free_port
 from tests.plugins.nodes.real_units import APACHE, NGINX, SITE_FILE, format_command, open_host
 from tests.plugins.support.site_certificates import MESSAGE_BY_DEFECT, Issuer

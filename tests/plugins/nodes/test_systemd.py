@@ -9,9 +9,9 @@ from console.cluster.snapshot import ServiceState, Size
 from console.cluster.text import clean
 from console.ports.protocols import Completed, Refused
 from plugins.systemd import SystemdResizer
+from tests.contract.fake_vendors.host import GIB, said
+from tests.contract.fake_vendors.systemd import FILES, UNIT, Systemd
 from tests.contract.nodes import made
-from tests.contract.replay.host import GIB, said
-from tests.contract.replay.systemd import FILES, UNIT, Systemd
 from tests.plugins.nodes.systemd_service import service
 
 

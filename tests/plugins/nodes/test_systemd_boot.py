@@ -8,7 +8,7 @@ from console import api
 from plugins._shared.host.node_commands import CommandRunner
 from plugins.libvirt import LibvirtService
 from plugins.systemd.next_boot import UnitBoot
-from tests.contract.replay.systemd import Systemd
+from tests.contract.fake_vendors.systemd import Systemd
 from tests.plugins.nodes.systemd_service import service
 
 ENABLE = "`sudo systemctl enable mongod.service`"

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from console.cluster.snapshot import ServiceState
-from tests.contract.replay.systemd import Systemd
+from tests.contract.fake_vendors.systemd import Systemd
 from tests.plugins.nodes.systemd_service import service
 
 

@@ -18,11 +18,11 @@ from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.nginx import Nginx
 from plugins.nginx.configuration import ConfigManager
+from tests.contract.fake_vendors.docker import NAME, Docker
+from tests.contract.fake_vendors.host import GIB, ReplayHost, said
+from tests.contract.fake_vendors.systemd import UNIT, Systemd
 from tests.contract.nginx_process import draining_nginx, nginx_process, nodes_at
 from tests.contract.nodes import made
-from tests.contract.replay.docker import NAME, Docker
-from tests.contract.replay.host import GIB, ReplayHost, said
-from tests.contract.replay.systemd import UNIT, Systemd
 from tests.plugins.support.mongod_set import free_ports
 from tests.plugins.support.sudo_rules import WITH_ROOTS, check, needs_root, needs_visudo, refused
 

@@ -6,8 +6,8 @@ from contextlib import suppress
 
 from console.change.engine.execution import RunMode
 from console.change.engine.run import Run
-from console.change.model.events import EventKind
-from console.change.model.plan import Plan, PlanError, describe_blocking_checks
+from console.change.values.events import EventKind
+from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.session import Session
 from console.system.tasks import TaskOwner
 from console.values.outcome import Outcome

@@ -10,17 +10,17 @@ from console.change.actions.balancers.pool_state import (
     make_balancer_view,
 )
 from console.change.actions.pools.fixes import RETRY_FIX, describe_access_fix, describe_connection_fix, suggest_repair
-from console.change.model.plan import Check, PlanError
-from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.fault_tolerance.virtual_addresses import (
+from console.change.values.plan import Check, PlanError
+from console.cluster.findings.unrepaired_balancers import find_unrepaired_fault
+from console.cluster.remaining_traffic import STATE_LABELS
+from console.cluster.replication.reachability import is_seen_up
+from console.cluster.routing.virtual_addresses import (
     VirtualAddress,
     find_client_fault,
     find_failover_status,
     list_virtual_addresses,
     suggest_ending_silence,
 )
-from console.cluster.findings.unrepaired_balancers import find_unrepaired_fault
-from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.snapshot import Balancer, Health, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names

@@ -5,10 +5,10 @@ from msgspec.structs import replace
 from console.change.actions.balancers.checks import check_handover, find_balancer, list_successor_balancers
 from console.change.actions.balancers.operations import StartOrStopFailoverService
 from console.change.actions.balancers.proofs import FailoverServiceInState
-from console.change.model.evaluation import evaluate_checks
-from console.change.model.plan import Detour, Plan, PlannedHold, Step
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
+from console.change.values.evaluation import evaluate_checks
+from console.change.values.plan import Detour, Plan, PlannedHold, Step
 from console.cluster.findings.unrepaired_servers import REQUESTS_FAULT
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.text import join_names
 

@@ -28,19 +28,19 @@ from console.change.actions.balancers.proofs import (
     OtherBalancersCanServe,
     PoolsRestored,
 )
-from console.change.model.operation import Wait
-from console.change.model.plan import Check, Plan, Step, make_wait_step
+from console.change.values.operation import Wait
+from console.change.values.plan import Check, Plan, Step, make_wait_step
 from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
 from console.cluster.fault_tolerance.takeovers import count_takeovers
-from console.cluster.fault_tolerance.virtual_addresses import (
-    is_balancer_out_of_vip_rotation,
-    list_rivals,
-    list_virtual_addresses,
-)
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.fault_tolerance.worsening import mark_harmless
 from console.cluster.findings.unrepaired_balancers import describe_missing_evidence, find_unrepaired_fault
 from console.cluster.findings.unrepaired_servers import HEALTH_FAULT
+from console.cluster.routing.virtual_addresses import (
+    is_balancer_out_of_vip_rotation,
+    list_rivals,
+    list_virtual_addresses,
+)
 from console.cluster.snapshot import Health, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import inflect, join_names

@@ -12,10 +12,10 @@ from console.change.actions.balancers.checks import (
     list_successor_balancers,
 )
 from console.change.actions.balancers.operations import StartOrStopFailoverService
-from console.change.model.action import Action, ParameterValue, ReverseAction
-from console.change.model.plan import Plan, PlanError, PlannedHold
-from console.cluster.fault_tolerance.virtual_addresses import find_client_fault
+from console.change.values.action import Action, ParameterValue, ReverseAction
+from console.change.values.plan import Plan, PlanError, PlannedHold
 from console.cluster.repair.own_faults import find_own_fault
+from console.cluster.routing.virtual_addresses import find_client_fault
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 

@@ -11,10 +11,10 @@ from console.change.actions.balancers.pool_state import (
     list_restore_operations,
     make_balancer_view,
 )
-from console.change.model.operation import Operation
-from console.change.model.proof import Proof
+from console.change.values.operation import Operation
+from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.simulation import replace_named
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_virtual_addresses
+from console.cluster.routing.virtual_addresses import find_failover_status, list_virtual_addresses
 from console.cluster.snapshot import AppServer, Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names

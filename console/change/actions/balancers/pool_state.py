@@ -13,7 +13,7 @@ from console.change.actions.pools.operations import (
     SetWeights,
 )
 from console.change.actions.pools.servers import to_backend_server
-from console.change.model.operation import Operation
+from console.change.values.operation import Operation
 from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.snapshot import Admin, Backend, Fault, Health, PoolMember, Snapshot
 from console.cluster.views import BalancerView

@@ -6,10 +6,10 @@ from console.change.actions.balancers.checks import MAX_FAILOVER_STATE_AGE_S, ch
 from console.change.actions.balancers.operations import RestorePools, get_worker_id
 from console.change.actions.balancers.pool_state import list_restore_operations, make_balancer_view
 from console.change.actions.pools.down_balancers import list_backend_servers
-from console.change.model.evaluation import evaluate_checks, evaluate_health
-from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status, list_virtual_addresses
-from console.cluster.service.requests import list_failing_client_probes
+from console.change.values.evaluation import evaluate_checks, evaluate_health
+from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
+from console.cluster.availability.requests import list_failing_client_probes
+from console.cluster.routing.virtual_addresses import find_failover_status, list_virtual_addresses
 from console.cluster.snapshot import ProbeFailure, Snapshot, SuccessState, sum_sessions
 from console.cluster.text import join_names, pluralize
 from console.values.immutable import Immutable

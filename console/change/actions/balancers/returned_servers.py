@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from console.change.actions.balancers.operations import RestorePools, StartOrStopFailoverService
 from console.change.actions.balancers.proofs import PoolsRestored
-from console.change.model.plan import Plan, Step
+from console.change.values.plan import Plan, Step
 from console.cluster.snapshot import Admin, Snapshot
 from console.instances.plugin_instances import PluginInstances
 

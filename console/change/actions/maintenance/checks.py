@@ -4,9 +4,9 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.fixes import suggest_more_members
-from console.change.model.plan import Check, PlanError
-from console.cluster.fault_tolerance.candidates import list_up_to_date_members
+from console.change.values.plan import Check, PlanError
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.replication.successors import list_up_to_date_members
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.questions import MachineQuestion

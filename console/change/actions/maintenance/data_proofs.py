@@ -11,11 +11,11 @@ from console.change.actions.members.stop_checks import check_stop_is_safe_for_da
 from console.change.actions.members.sync_checks import check_oplog_covers_sync
 from console.change.actions.members.sync_wait import evaluate_sync
 from console.change.actions.nodes.proofs import HasServiceState, MemberCaughtUp
-from console.change.model.evaluation import evaluate_checks, make_failed_inspection_result
-from console.change.model.plan import Check
-from console.change.model.proof import Proof, ProofResult, is_outdated
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.change.values.evaluation import evaluate_checks, make_failed_inspection_result
+from console.change.values.plan import Check
+from console.change.values.proof import Proof, ProofResult, is_outdated
 from console.cluster.fault_tolerance.simulation import simulate_member_down
+from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.inspection import DataDirectory, OldDataState
 from console.cluster.snapshot.questions import DataQuestion, Question

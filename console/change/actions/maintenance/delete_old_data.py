@@ -9,9 +9,9 @@ from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.data_proofs import PreResyncDataInState
 from console.change.actions.maintenance.operations import DeleteOldData
 from console.change.actions.members import configuration as members
-from console.change.model.action import Action, ParameterValue
-from console.change.model.listing import format_limited_names, format_sizes
-from console.change.model.plan import Check, Plan, Step
+from console.change.values.action import Action, ParameterValue
+from console.change.values.listing import format_limited_names, format_sizes
+from console.change.values.plan import Check, Plan, Step
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, OldDataState

@@ -8,10 +8,10 @@ from msgspec.structs import replace
 
 from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import EndOperation
-from console.change.model.action import Action, Parameter, ParameterValue
-from console.change.model.evaluation import InspectionProofMixin
-from console.change.model.plan import Check, Plan, PlanError, Step
-from console.change.model.proof import Proof, ProofResult
+from console.change.values.action import Action, Parameter, ParameterValue
+from console.change.values.evaluation import InspectionProofMixin
+from console.change.values.plan import Check, Plan, PlanError, Step
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import Inspection, RunningOperation

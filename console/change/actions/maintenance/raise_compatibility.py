@@ -16,10 +16,10 @@ from console.change.actions.maintenance.versions import (
 from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import was_seen_within
 from console.change.actions.members.fixes import PERMISSION_FIX, suggest_set_fix
-from console.change.model.action import Action, ParameterValue
-from console.change.model.evaluation import evaluate_checks
-from console.change.model.plan import Check, Plan, Step
-from console.change.model.proof import Proof, ProofResult, make_no_data_result
+from console.change.values.action import Action, ParameterValue
+from console.change.values.evaluation import evaluate_checks
+from console.change.values.plan import Check, Plan, Step
+from console.change.values.proof import Proof, ProofResult, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import CompatibilityQuestion

@@ -8,11 +8,11 @@ from msgspec.structs import replace
 from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import ReleaseBackupLock
 from console.change.actions.members.elections import announce_takeover
-from console.change.model.action import Action, ParameterValue
-from console.change.model.evaluation import InspectionProofMixin
-from console.change.model.plan import Plan, Step
-from console.change.model.proof import Proof, ProofResult
-from console.cluster.fault_tolerance.write_concern import describe_blocking_locks
+from console.change.values.action import Action, ParameterValue
+from console.change.values.evaluation import InspectionProofMixin
+from console.change.values.plan import Plan, Step
+from console.change.values.proof import Proof, ProofResult
+from console.cluster.replication.write_concern import describe_blocking_locks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import Inspection

@@ -9,7 +9,7 @@ from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import ResizeOplog, SaveOplogRetention
 from console.change.actions.members import configuration as members
 from console.change.actions.members.fixes import UNREAD_FIX
-from console.change.model.action import (
+from console.change.values.action import (
     Action,
     CurrentParameterValue,
     CurrentParameterValues,
@@ -17,10 +17,10 @@ from console.change.model.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.model.evaluation import InspectionProofMixin
-from console.change.model.plan import Check, Plan, PlanError, Step
-from console.change.model.proof import Proof, ProofResult
-from console.cluster.fault_tolerance.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FACTOR
+from console.change.values.evaluation import InspectionProofMixin
+from console.change.values.plan import Check, Plan, PlanError, Step
+from console.change.values.proof import Proof, ProofResult
+from console.cluster.replication.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FACTOR
 from console.cluster.sizing import MIB
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect

@@ -34,12 +34,12 @@ from console.change.actions.nodes.checks import check_service, check_service_per
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.nodes.proofs import HasServiceState
 from console.change.actions.nodes.service import START_TIMEOUT_S, find_node, make_stop_step
-from console.change.model.action import Action, ParameterValue, make_deadline_parameters
-from console.change.model.listing import format_limited_names
-from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.change.values.action import Action, ParameterValue, make_deadline_parameters
+from console.change.values.listing import format_limited_names
+from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.snapshot import Admin, Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, OldDataState

@@ -7,10 +7,10 @@ from msgspec.structs import replace
 from console.change.actions.maintenance import checks
 from console.change.actions.maintenance.operations import RotateCertificates
 from console.change.actions.members import configuration as members
-from console.change.model.action import Action, ParameterValue
-from console.change.model.evaluation import InspectionProofMixin
-from console.change.model.plan import Check, Plan, Step
-from console.change.model.proof import Proof, ProofResult
+from console.change.values.action import Action, ParameterValue
+from console.change.values.evaluation import InspectionProofMixin
+from console.change.values.plan import Check, Plan, Step
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import Certificate, CertificateInfo

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.fixes import UNREAD_FIX, suggest_member_fix, suggest_set_fix
-from console.change.model.plan import Check
-from console.cluster.fault_tolerance.candidates import is_caught_up
+from console.change.values.plan import Check
+from console.cluster.replication.successors import is_caught_up
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.questions import KernelsQuestion

@@ -9,9 +9,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.abridged import Abridged
-from console.change.model.plan import Check, Step
-from console.cluster.fault_tolerance.database_access import (
+from console.change.values.abridged import Abridged
+from console.change.values.plan import Check, Step
+from console.cluster.fault_tolerance.simulation import simulate_new_primary
+from console.cluster.replication.database_access import (
     describe_broken_path,
     describe_useless_string,
     find_newest_access,
@@ -22,7 +23,6 @@ from console.cluster.fault_tolerance.database_access import (
     list_visible_members,
     name_servers,
 )
-from console.cluster.fault_tolerance.simulation import simulate_new_primary
 from console.cluster.snapshot import ReplicaSet, Snapshot
 from console.cluster.snapshot.database_access import AccessQuery, DatabaseAccess
 from console.cluster.text import pluralize

@@ -10,16 +10,16 @@ from console.change.actions.members.candidate import check_kernel, check_spare_c
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.actions.members.sync_checks import describe_sync_duration
 from console.change.actions.members.tag_checks import check_tags, list_client_notes
-from console.change.model.abridged import Abridged, abridge
-from console.change.model.action import (
+from console.change.values.abridged import Abridged, abridge
+from console.change.values.action import (
     Action,
     Parameter,
     ParameterValue,
     make_deadline_parameters,
     make_reversal_finder,
 )
-from console.change.model.listing import format_sizes
-from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
+from console.change.values.listing import format_sizes
+from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.configuration import MemberConfigs
 from console.cluster.fault_tolerance.simulation import simulate_member_added, simulate_priority
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade

@@ -8,11 +8,11 @@ from console.change.actions.members.sync_checks import (
     check_oplog_covers_sync,
     check_oplog_reaches_back,
 )
-from console.change.model.abridged import Abridged
-from console.change.model.listing import format_sizes
-from console.change.model.plan import Check
-from console.cluster.fault_tolerance.database_access import group_by_fault
+from console.change.values.abridged import Abridged
+from console.change.values.listing import format_sizes
+from console.change.values.plan import Check
 from console.cluster.identity.address import get_dns_domain, is_ip, split
+from console.cluster.replication.database_access import group_by_fault
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot, SpareMember
 from console.cluster.snapshot.questions import NewMemberQuestion
 from console.cluster.text import join_names, parse_digits

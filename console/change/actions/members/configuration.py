@@ -7,20 +7,20 @@ from msgspec.structs import replace
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
 from console.change.actions.members.fixes import PERMISSION_FIX, suggest_member_fix, suggest_set_fix
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.abridged import Abridged
-from console.change.model.plan import Check, PlanError, Step
-from console.change.model.proof import Proof
+from console.change.values.abridged import Abridged
+from console.change.values.plan import Check, PlanError, Step
+from console.change.values.proof import Proof
 from console.cluster.configuration import MemberConfigs, list_changed_addresses, list_member_configs
-from console.cluster.fault_tolerance.primary import explain_unknown_primary
-from console.cluster.fault_tolerance.reachability import (
+from console.cluster.fault_tolerance.redundancy import measure_quorum
+from console.cluster.fault_tolerance.whatif import Impact
+from console.cluster.replication.primary import explain_unknown_primary
+from console.cluster.replication.reachability import (
     describe_network_partition,
     is_applying_writes,
     is_seen_up,
     is_unreachable_by_all,
 )
-from console.cluster.fault_tolerance.redundancy import measure_quorum
-from console.cluster.fault_tolerance.whatif import Impact
-from console.cluster.fault_tolerance.write_concern import (
+from console.cluster.replication.write_concern import (
     LOWER_WRITE_CONCERN_COMMAND,
     SET_WRITE_CONCERN_COMMAND,
     find_write_concern_change,

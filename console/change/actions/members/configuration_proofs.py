@@ -4,9 +4,9 @@ from msgspec import field
 
 from console.change.actions.members.fixes import suggest_new_copy
 from console.change.actions.members.sync_wait import evaluate_sync
-from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
+from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.configuration import difference, list_member_configs
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.text import pluralize
 from console.cluster.views import MemberConfig

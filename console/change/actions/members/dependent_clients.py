@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from console.change.actions.members.long_writes import find_step_down, make_client_warning
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.plan import Check, Plan, Step
+from console.change.values.plan import Check, Plan, Step
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.member_clients import ConnectedClient, MemberClients, OpenRead
 from console.cluster.snapshot.questions import MemberClientsQuestion

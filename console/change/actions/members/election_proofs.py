@@ -3,10 +3,10 @@
 from msgspec import field
 
 from console.change.actions.members.configuration_proofs import was_seen_within
-from console.change.model.proof import Proof, ProofResult
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S, list_candidates, list_up_to_date_members
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.merging.elections import describe_time_without_primary
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S, list_successors, list_up_to_date_members
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.text import format_count_with_verb, join_names, pluralize
 from console.values.immutable import Immutable
@@ -25,7 +25,7 @@ class PrimaryCanStepDown(Immutable, Proof, tag="CanHandOver"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         needed = measure_quorum(snapshot.replica_set).write_majority
-        candidates = [c for c in list_candidates(snapshot) if self.successor in ("", c.member)]
+        candidates = [c for c in list_successors(snapshot) if self.successor in ("", c.member)]
         if not any(candidate.is_eligible for candidate in candidates):
             reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates) or "there is no other member"
             subject = f"{self.successor} cannot" if self.successor else "no secondary can"

@@ -10,11 +10,11 @@ from functools import partial
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
-from console.change.model.abridged import Abridged
-from console.change.model.action import Parameter, ParameterValue
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.candidates import find_preferred_member, list_electable_members
+from console.change.values.abridged import Abridged
+from console.change.values.action import Parameter, ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.simulation import replace_member
+from console.cluster.replication.successors import find_preferred_member, list_electable_members
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import join_names
 

@@ -9,13 +9,13 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
 from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.members.operations import ForceReconfigure
-from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import Check, Plan, Step
+from console.change.values.action import Action, ParameterValue
+from console.change.values.plan import Check, Plan, Step
 from console.cluster.configuration import MemberConfigs
-from console.cluster.fault_tolerance.reachability import is_seen_up
 from console.cluster.fault_tolerance.simulation import simulate_member_removed
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.findings.replica_set import find_peers_that_reach_member
+from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names

@@ -8,9 +8,9 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members import set_priority, step_down
 from console.change.actions.members.configuration_proofs import StaysSecondary
 from console.change.actions.members.operations import Freeze
-from console.change.model.action import Action, Parameter, ParameterValue, make_reversal_finder
-from console.change.model.plan import Plan, Step, merge_checks
-from console.cluster.fault_tolerance.candidates import find_preferred_member
+from console.change.values.action import Action, Parameter, ParameterValue, make_reversal_finder
+from console.change.values.plan import Plan, Step, merge_checks
+from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Freezes

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.actions.members.operations import StepDown
-from console.change.model.abridged import Abridged
-from console.change.model.action import Parameter
-from console.change.model.plan import Check, Plan, Step
-from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
+from console.change.values.abridged import Abridged
+from console.change.values.action import Parameter
+from console.change.values.plan import Check, Plan, Step
+from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.open_writes import OpenWrite, WriteKind
 from console.cluster.snapshot.questions import LongWritesQuestion

@@ -6,11 +6,11 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
-from console.change.model.operation import Operation
-from console.change.model.proof import Proof
+from console.change.values.operation import Operation
+from console.change.values.proof import Proof
 from console.cluster.configuration import MemberConfigs, list_changed_addresses
-from console.cluster.fault_tolerance.candidates import can_become_primary, rank_for_election
 from console.cluster.fault_tolerance.simulation import simulate_election, simulate_new_primary
+from console.cluster.replication.successors import can_become_primary, rank_for_election
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.views import MemberConfig
 from console.instances.plugin_instances import PluginInstances

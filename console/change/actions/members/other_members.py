@@ -4,7 +4,7 @@ from msgspec.structs import replace
 
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.plan import Plan, Step
+from console.change.values.plan import Plan, Step
 from console.cluster.configuration import MemberConfigs, difference, list_member_configs
 from console.cluster.snapshot import Snapshot
 from console.instances.plugin_instances import PluginInstances

@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import PlanError
+from console.change.values.action import ParameterValue
+from console.change.values.plan import PlanError
 
 PROMOTE_ACTION_NAME = "promote"
 PROMOTE_DESCRIPTION = "Promote this secondary: the Primary steps down in its favour"

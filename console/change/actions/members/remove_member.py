@@ -6,13 +6,13 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members.add_secondary import choose_parameters_like
 from console.change.actions.members.configuration_proofs import MemberRemoved
 from console.change.actions.members.fixes import suggest_more_members, suggest_set_fix
-from console.change.model.action import Action, ParameterValue, ReverseAction
-from console.change.model.plan import Check, Plan
+from console.change.values.action import Action, ParameterValue, ReverseAction
+from console.change.values.plan import Check, Plan
 from console.cluster.configuration import to_member_config
-from console.cluster.fault_tolerance.candidates import can_become_primary, list_electable_members
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_removed
 from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.replication.successors import can_become_primary, list_electable_members
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures

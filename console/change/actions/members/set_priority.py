@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.journal.record import format_user_at_host
-from console.change.model.action import (
+from console.change.values.action import (
     Action,
     CurrentParameterValue,
     CurrentParameterValues,
@@ -14,11 +14,11 @@ from console.change.model.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.model.plan import Check, Plan
-from console.cluster.fault_tolerance.candidates import list_electable_members
+from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.simulation import simulate_priority
 from console.cluster.fault_tolerance.whatif import Impact, assess_impact
 from console.cluster.fault_tolerance.worsening import assess_member_change
+from console.cluster.replication.successors import list_electable_members
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures

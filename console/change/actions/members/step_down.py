@@ -8,8 +8,8 @@ from console.change.actions.members.election_proofs import HasNewPrimary, Primar
 from console.change.actions.members.elections import KEEP_AWAY_PARAMETER, plan_elections
 from console.change.actions.members.fixes import suggest_more_members, suggest_set_fix
 from console.change.actions.members.operations import StepDown
-from console.change.model.abridged import Abridged
-from console.change.model.action import (
+from console.change.values.abridged import Abridged
+from console.change.values.action import (
     Action,
     CurrentParameterValue,
     CurrentParameterValues,
@@ -17,17 +17,17 @@ from console.change.model.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.candidates import (
-    MAX_CAUGHT_UP_LAG_S,
-    Candidate,
-    ignore_transient_lag,
-    list_candidates,
-    list_up_to_date_members,
-)
-from console.cluster.fault_tolerance.reachability import find_broken_links, list_unreachable_peers
+from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.replication.reachability import find_broken_links, list_unreachable_peers
+from console.cluster.replication.successors import (
+    MAX_CAUGHT_UP_LAG_S,
+    Successor,
+    ignore_transient_lag,
+    list_successors,
+    list_up_to_date_members,
+)
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
@@ -74,9 +74,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         names = ", ".join(member.name for member in replica_set.members)
         raise PlanError(f"no member '{target}'; there are: {names or 'none'}", unknown_name=target)
     chosen = members.find_member(snapshot, str(parameters["to"])).name if parameters["to"] else ""
-    candidates = step_down_to.sort_candidates(list_candidates(snapshot), chosen)
+    candidates = step_down_to.sort_candidates(list_successors(snapshot), chosen)
     later = ignore_transient_lag(snapshot)
-    ready_soon = [c.member for c in step_down_to.sort_candidates(list_candidates(later), chosen) if c.is_eligible]
+    ready_soon = [c.member for c in step_down_to.sort_candidates(list_successors(later), chosen) if c.is_eligible]
     eligible = [c.member for c in candidates if c.is_eligible]
     successors = ready_soon if chosen in ready_soon else eligible or ready_soon
     plan = Plan(
@@ -171,7 +171,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     return (Check(name="possible successors that are cut off", ok=False, actual=value, expected="none", fix=fix),)
 
 
-def _check_eligible(replica_set: ReplicaSet, candidates: list[Candidate], ready_soon: list[str]) -> Check:
+def _check_eligible(replica_set: ReplicaSet, candidates: list[Successor], ready_soon: list[str]) -> Check:
     eligible = [candidate.member for candidate in candidates if candidate.is_eligible]
     reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates)
     none = Abridged(f"none ({reasons})", "none") if reasons else "none (there is no other member)"
@@ -191,7 +191,7 @@ def _is_meant_to_take_over(snapshot: Snapshot, name: str) -> bool:
     return member.priority > 0 and member.votes > 0 and not (member.arbiter or member.hidden or member.delay_s)
 
 
-def _check_candidate(candidate: Candidate) -> Check:
+def _check_candidate(candidate: Successor) -> Check:
     return Check(
         name=f"candidate {candidate.member}",
         ok=candidate.is_eligible,
@@ -233,7 +233,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
-    eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.is_eligible]
+    eligible = [candidate.member for candidate in list_successors(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
     current = primary.name if primary else "none"
     return {"to": CurrentParameterValue(value="", range_hint=hint, display_text=current, is_optional=True)}

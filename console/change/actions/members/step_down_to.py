@@ -7,10 +7,10 @@ does not know about the freeze, hands over to a frozen member, and the set waits
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
-from console.change.model.abridged import Abridged
-from console.change.model.action import Parameter
-from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.candidates import Candidate
+from console.change.values.abridged import Abridged
+from console.change.values.action import Parameter
+from console.change.values.plan import Check, Plan, PlanError, Step
+from console.cluster.replication.successors import Successor
 from console.cluster.snapshot import Member, MemberState, Snapshot
 
 MAX_PRIORITY = 1000.0
@@ -28,13 +28,13 @@ def list_successors(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(m.name for m in replica_set.members if m.state is MemberState.SECONDARY and replica_set.primary)
 
 
-def sort_candidates(candidates: list[Candidate], chosen: str) -> list[Candidate]:
+def sort_candidates(candidates: list[Successor], chosen: str) -> list[Successor]:
     """The candidates, with the chosen one first."""
     return sorted(candidates, key=lambda candidate: candidate.member != chosen)
 
 
 def add_handover_steps(
-    plan: Plan, snapshot: Snapshot, chosen: str, candidates: list[Candidate], soon: list[str]
+    plan: Plan, snapshot: Snapshot, chosen: str, candidates: list[Successor], soon: list[str]
 ) -> Plan:
     """The step-down plan, extended so that the chosen member becomes Primary and all priorities are restored."""
     replica_set = snapshot.replica_set
@@ -82,7 +82,7 @@ def _raise_priority_around(
     return first, *steps, last
 
 
-def _check_eligible(candidates: list[Candidate], chosen: str, soon: list[str]) -> Check:
+def _check_eligible(candidates: list[Successor], chosen: str, soon: list[str]) -> Check:
     match = next(candidate for candidate in candidates if candidate.member == chosen)
     return Check(
         name=f"chosen successor {chosen}",

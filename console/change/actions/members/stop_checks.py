@@ -2,13 +2,13 @@
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.fixes import suggest_more_members
-from console.change.model.plan import Check
-from console.cluster.fault_tolerance.candidates import ignore_transient_lag, list_other_voters, list_unready_voters
+from console.change.values.plan import Check
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
-from console.cluster.fault_tolerance.reachability import describe_broken_links, is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import measure_quorum, measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.fault_tolerance.whatif import can_catch_up, check_oplog_window
+from console.cluster.replication.reachability import describe_broken_links, is_unreachable_by_all
+from console.cluster.replication.successors import ignore_transient_lag, list_other_voters, list_unready_voters
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import join_names, pluralize
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.change.model.plan import Check
+from console.change.values.plan import Check
 from console.cluster.snapshot import Member, ReplicaSet
 from console.cluster.text import inflect, join_names
 from console.cluster.views import MemberConfig

@@ -11,10 +11,10 @@ from msgspec.structs import replace
 
 from console.change.actions.members.long_writes import find_step_down
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.abridged import Abridged
-from console.change.model.plan import Check, Plan, Step
-from console.cluster.fault_tolerance.candidates import list_candidates
+from console.change.values.abridged import Abridged
+from console.change.values.plan import Check, Plan, Step
 from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_new_primary
+from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.text import join_names
 
@@ -87,7 +87,7 @@ def _suggest_successor(snapshot: Snapshot, plan: Plan) -> str:
     if find_step_down(plan.steps) is None:
         return ""
     replica_set = snapshot.replica_set
-    eligible = {candidate.member for candidate in list_candidates(snapshot) if candidate.is_eligible}
+    eligible = {candidate.member for candidate in list_successors(snapshot) if candidate.is_eligible}
     highest = max((member.priority for member in replica_set.members if member.name in eligible), default=0.0)
     needed = {tag for tag in _collect_tags(replica_set) if not _is_place(replica_set, tag)}
     for member in replica_set.members:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.change.model.plan import Check, Plan
+from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 

@@ -18,11 +18,11 @@ from console.change.actions.nodes.service import (
 from console.change.actions.nodes.shared_service import check_shared_services
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import find_skipped_balancers
-from console.change.model.abridged import Abridged
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Check, Plan, Step, merge_checks
+from console.change.values.abridged import Abridged
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Check, Plan, Step, merge_checks
 from console.cluster.fault_tolerance.failed_nodes import is_server_useless
-from console.cluster.fault_tolerance.reachability import is_seen_up
+from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.inspection import (
     Inspection,

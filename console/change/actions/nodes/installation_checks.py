@@ -4,8 +4,8 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from console.change.model.plan import Check, Plan
-from console.cluster.fault_tolerance.installations import (
+from console.change.values.plan import Check, Plan
+from console.cluster.installations import (
     join_server_names,
     list_differences,
     list_servers_reporting_item,

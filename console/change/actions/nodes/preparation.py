@@ -9,9 +9,9 @@ from console.change.actions.members.candidate import check_version, list_setup_c
 from console.change.actions.nodes.boot_check import check_start_at_boot
 from console.change.actions.nodes.installation_checks import check_items
 from console.change.actions.nodes.instructions import complete_instructions, describe_boot_fix
-from console.change.model.abridged import Abridged
-from console.change.model.plan import Check, Plan
-from console.cluster.fault_tolerance.installations import list_differences, list_servers_reporting_item
+from console.change.values.abridged import Abridged
+from console.change.values.plan import Check, Plan
+from console.cluster.installations import list_differences, list_servers_reporting_item
 from console.cluster.snapshot import Health, Node, Snapshot, SpareMember
 from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation

@@ -2,13 +2,13 @@
 
 from console.change.actions.members.configuration import HEALTHY_STATES
 from console.change.actions.members.stop_checks import check_stop_is_safe_for_data
-from console.change.model.evaluation import evaluate_checks, evaluate_health
-from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
-from console.cluster.fault_tolerance.candidates import MAX_CAUGHT_UP_LAG_S, list_unready_voters
+from console.change.values.evaluation import evaluate_checks, evaluate_health
+from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.fault_tolerance.failed_nodes import is_member_lost
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_down
+from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S, list_unready_voters
 from console.cluster.snapshot import (
     AppServer,
     Balancer,

@@ -16,11 +16,11 @@ from console.change.actions.pools.checks import check_health
 from console.change.actions.pools.configuration_operations import LineEdit
 from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.persist import make_write_step
-from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.balancer_clients import list_other_holders, may_get_clients
-from console.cluster.fault_tolerance.virtual_addresses import list_virtual_addresses
+from console.change.values.action import Action, ParameterValue
+from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.routing.balancer_clients import list_other_holders, may_get_clients
+from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import ReloadQuestion

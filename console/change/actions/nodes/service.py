@@ -26,17 +26,17 @@ from console.change.actions.nodes.proofs import (
 from console.change.actions.pools import drain
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.proofs import HasAdminState
-from console.change.model.abridged import Abridged
-from console.change.model.action import Parameter, ParameterValue
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, PlanError, Step, make_wait_step
-from console.change.model.proof import Proof
-from console.cluster.fault_tolerance.reachability import is_unreachable_by_all
+from console.change.values.abridged import Abridged
+from console.change.values.action import Parameter, ParameterValue
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan, PlanError, Step, make_wait_step
+from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_in_maint
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, find_worst_impact
 from console.cluster.fault_tolerance.worsening import assess_member_change, assess_server_change
+from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.services import is_service_stopped, list_service_peers

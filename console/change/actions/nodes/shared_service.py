@@ -12,9 +12,9 @@ from functools import reduce
 
 from console.change.actions.nodes.service import is_down, list_running_peers
 from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
-from console.change.model.listing import format_limited_names
-from console.change.model.plan import Check, Step
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
+from console.change.values.listing import format_limited_names
+from console.change.values.plan import Check, Step
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.services import is_service_stopped, is_stopped_with
 from console.cluster.text import join_names

@@ -15,13 +15,13 @@ from console.change.actions.pools import ready, reload
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.model.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
-from console.change.model.operation import Wait
-from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
-from console.change.model.proof import Proof
+from console.change.values.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
+from console.change.values.operation import Wait
+from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
+from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.simulation import simulate_node_started, simulate_server_ready
-from console.cluster.fault_tolerance.virtual_addresses import find_failover_status
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.failover import FailoverStatus

@@ -9,8 +9,8 @@ from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
 from console.change.actions.pools import reload
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.model.action import Action, ParameterValue, ReverseAction
-from console.change.model.plan import Plan, PlannedHold
+from console.change.values.action import Action, ParameterValue, ReverseAction
+from console.change.values.plan import Plan, PlannedHold
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.machines import find_shared_machine

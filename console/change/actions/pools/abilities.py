@@ -6,7 +6,7 @@ from itertools import product
 from console.change.actions.pools.down_balancers import list_backend_servers
 from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.session_wait import GRACE_PERIOD_S
-from console.change.model.plan import Check, Plan
+from console.change.values.plan import Check, Plan
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
 from console.ports.capabilities import find_unsupported_reason

@@ -14,8 +14,8 @@ from console.change.actions.pools.checks import check_balancers, check_health
 from console.change.actions.pools.down_balancers import find_skipped_balancers, skip_down_balancers
 from console.change.actions.pools.model_server import check_equal_settings, copy_settings, find_model
 from console.change.actions.pools.operations import AddServers, BackendServer, ServerSpec
-from console.change.model.action import Action, Parameter, ParameterValue, ReverseAction
-from console.change.model.plan import Check, Plan, PlanError, PlannedHold
+from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
+from console.change.values.plan import Check, Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.simulation import simulate_server_added
 from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.identity.address import is_ip, join_address, split

@@ -7,10 +7,10 @@ from msgspec.structs import replace
 from console.change.actions.pools.down_balancers import find_down_balancers
 from console.change.actions.pools.fixes import describe_access_fix, suggest_more_capacity, suggest_repair
 from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
-from console.change.model.plan import Check
+from console.change.values.plan import Check
 from console.cluster.fault_tolerance.failed_nodes import may_have_clients
-from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.fault_tolerance.serving import (
+from console.cluster.replication.reachability import is_seen_up
+from console.cluster.routing.serving import (
     BackendKey,
     ServerEntry,
     find_fault,

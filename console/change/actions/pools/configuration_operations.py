@@ -3,7 +3,7 @@
 from msgspec import field
 
 from console.change.actions.pools.operations import BackendServer, apply_in_order, mark_server_missing
-from console.change.model.operation import Operation
+from console.change.values.operation import Operation
 from console.cluster.snapshot import Snapshot
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import LineChange, Persists

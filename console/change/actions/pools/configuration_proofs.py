@@ -2,7 +2,7 @@
 
 from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.proofs import explain_missing_data, format_backends
-from console.change.model.proof import Proof, ProofResult
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.values.immutable import Immutable
 

@@ -17,10 +17,10 @@ from console.change.actions.pools.unreachable_balancers import (
     find_unreachable_balancers,
     warn_of_unreachable_balancer,
 )
-from console.change.model.action import ParameterValue
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, Step, merge_checks
-from console.cluster.fault_tolerance.virtual_addresses import is_served_elsewhere
+from console.change.values.action import ParameterValue
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan, Step, merge_checks
+from console.cluster.routing.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes, list_service_peers
 from console.cluster.text import inflect, join_names

@@ -12,9 +12,9 @@ from msgspec.structs import replace
 from console.change.actions.pools.abilities import keeps_changes_on_reload
 from console.change.actions.pools.configuration_operations import WriteConfigLines
 from console.change.actions.pools.reload import read_configured_state
-from console.change.model.action import DOWNTIME_PARAMETER, ParameterValue
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.downtime import may_be_in_unread_downtime
+from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
+from console.change.values.plan import Plan
+from console.cluster.routing.downtime import may_be_in_unread_downtime
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
 
 

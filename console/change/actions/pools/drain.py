@@ -9,8 +9,8 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.traffic_notes import list_drain_notes
-from console.change.model.action import Action, Parameter, ParameterValue, make_deadline_parameters
-from console.change.model.plan import Plan, PlanError, PlannedHold
+from console.change.values.action import Action, Parameter, ParameterValue, make_deadline_parameters
+from console.change.values.plan import Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
 from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import join_backend_names

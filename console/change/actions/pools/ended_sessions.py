@@ -21,10 +21,10 @@ from console.change.actions.pools.operations import (
     SetWeights,
 )
 from console.change.actions.pools.proofs import find_pool_member
-from console.change.model.operation import Operation
-from console.change.model.plan import Check, Plan, merge_checks
-from console.cluster.fault_tolerance.serving import group_by_backend
+from console.change.values.operation import Operation
+from console.change.values.plan import Check, Plan, merge_checks
 from console.cluster.findings.pools import join_backend_names
+from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Admin, Balancer, Health, PoolMember, Snapshot, sum_sessions
 from console.cluster.text import join_names, pluralize
 from console.values.immutable import Immutable

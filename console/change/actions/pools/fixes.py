@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from console.cluster.fault_tolerance.reachability import is_seen_up
-from console.cluster.fault_tolerance.serving import ServerEntry
 from console.cluster.findings.steps import list_unrepaired_servers
+from console.cluster.replication.reachability import is_seen_up
+from console.cluster.routing.serving import ServerEntry
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, ServiceState, Snapshot
 from console.values.freshness import UNLISTED_REASON, is_not_read_yet
 from console.values.reason import ReasonCode, classify

@@ -14,7 +14,7 @@ from console.change.actions.pools.proofs import (
     find_pool_member,
     format_backends,
 )
-from console.change.model.proof import Proof, ProofResult
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Admin, Snapshot
 from console.values.immutable import Immutable
 

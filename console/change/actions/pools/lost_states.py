@@ -5,8 +5,8 @@ from collections.abc import Collection, Mapping
 from console.change.actions.pools.operations import BackendServer, SetAdminState
 from console.change.actions.pools.proofs import find_pool_member
 from console.change.actions.pools.servers import to_backend_server
-from console.change.model.operation import Operation
-from console.cluster.fault_tolerance.downtime import is_in_downtime
+from console.change.values.operation import Operation
+from console.cluster.routing.downtime import is_in_downtime
 from console.cluster.snapshot import Admin, Snapshot
 
 

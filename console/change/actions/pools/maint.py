@@ -8,8 +8,8 @@ from console.change.actions.pools import drain, persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.downtime_lines import must_persist_downtime
-from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import Plan
+from console.change.values.action import Action, ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.actions.pools.operations import BackendServer, ServerSpec
-from console.change.model.plan import Check, PlanError
+from console.change.values.plan import Check, PlanError
 from console.cluster.identity.address import join_address, split
 from console.cluster.snapshot import AppServer, Backend, PoolMember, Snapshot
 from console.cluster.text import join_names

@@ -10,7 +10,7 @@ from typing import ClassVar
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.model.operation import Operation
+from console.change.values.operation import Operation
 from console.cluster.fault_tolerance.simulation import simulate_server_added
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
 from console.cluster.text import join_names

@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from console.change.actions.pools.configuration_operations import LineEdit, WriteConfigLines
 from console.change.actions.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
 from console.change.actions.pools.operations import BackendServer
-from console.change.model.action import Parameter, ParameterValue
-from console.change.model.plan import Check, Plan, Step
+from console.change.values.action import Parameter, ParameterValue
+from console.change.values.plan import Check, Plan, Step
 from console.cluster.snapshot import Backend, Snapshot, WrittenLine
 from console.values.reason import ReasonCode, classify
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from msgspec import field
 
 from console.change.actions.pools.operations import AgentStates, BackendServer
-from console.change.model.proof import Proof, ProofResult, is_outdated
+from console.change.values.proof import Proof, ProofResult, is_outdated
 from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
 from console.cluster.text import join_names

@@ -19,8 +19,8 @@ from console.change.actions.pools.operations import (
 )
 from console.change.actions.pools.proofs import HasAdminState, format_backends
 from console.change.actions.pools.servers import make_admin_state_step
-from console.change.model.operation import Operation
-from console.change.model.plan import Step
+from console.change.values.operation import Operation
+from console.change.values.plan import Step
 from console.cluster.snapshot import Admin, Snapshot
 
 WEIGHT_FRACTIONS = (0.1, 0.5, 1.0)

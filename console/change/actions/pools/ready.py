@@ -11,8 +11,8 @@ from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.downtime_lines import must_persist_return, tolerate_failed_write
 from console.change.actions.pools.proofs import HasAdminState
 from console.change.actions.pools.traffic_notes import list_return_notes
-from console.change.model.action import Action, ParameterValue
-from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
+from console.change.values.action import Action, ParameterValue
+from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.cluster.fault_tolerance.simulation import simulate_server_ready
 from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import describe_state_file_conflicts, explain_disabled_entries, join_backend_names

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from console.change.actions.pools import abilities, persist
 from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.servers import to_backend_server
-from console.change.model.action import ParameterValue
+from console.change.values.action import ParameterValue
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
 from console.cluster.text import join_names
 

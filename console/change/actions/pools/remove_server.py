@@ -10,8 +10,8 @@ from console.change.actions.pools.add_server import list_backends_without_server
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.actions.pools.operations import AddServers, DeleteServers, ServerSpec
-from console.change.model.action import Action, ParameterValue, ReverseAction
-from console.change.model.plan import Check, Plan, PlannedHold, Step
+from console.change.values.action import Action, ParameterValue, ReverseAction
+from console.change.values.plan import Check, Plan, PlannedHold, Step
 from console.cluster.fault_tolerance.simulation import simulate_server_removed
 from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.snapshot import Admin, AppServer, Snapshot

@@ -10,9 +10,9 @@ from console.change.actions.pools.operations import AgentStates, BackendServer, 
 from console.change.actions.pools.proofs import HasAdminState, ServesTraffic
 from console.change.actions.pools.session_wait import NoSessions
 from console.change.actions.pools.traffic_notes import list_drain_notes
-from console.change.model.abridged import Abridged
-from console.change.model.action import ReverseAction
-from console.change.model.plan import Plan, PlanError, Step, make_wait_step
+from console.change.values.abridged import Abridged
+from console.change.values.action import ReverseAction
+from console.change.values.plan import Plan, PlanError, Step, make_wait_step
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 

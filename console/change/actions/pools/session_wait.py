@@ -8,7 +8,7 @@ from msgspec import field
 
 from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.proofs import find_fresh_pool_member, find_pool_member
-from console.change.model.proof import Proof, ProofMonitor, ProofResult
+from console.change.values.proof import Proof, ProofMonitor, ProofResult
 from console.cluster.remaining_traffic import describe_remaining_requests, would_lose_requests
 from console.cluster.snapshot import Admin, PoolMember, Snapshot
 from console.cluster.text import clean, join_names, pluralize

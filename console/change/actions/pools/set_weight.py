@@ -8,7 +8,7 @@ from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.operations import BackendServer, SetWeights
 from console.change.actions.pools.proofs import HasWeight
-from console.change.model.action import (
+from console.change.values.action import (
     Action,
     CurrentParameterValue,
     CurrentParameterValues,
@@ -16,12 +16,12 @@ from console.change.model.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.model.plan import Plan, Step
-from console.cluster.fault_tolerance.serving import find_failing_servers, group_by_backend
+from console.change.values.plan import Plan, Step
 from console.cluster.fault_tolerance.simulation import simulate_weight
 from console.cluster.fault_tolerance.whatif import Impact, assess_impact
 from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import join_backend_names
+from console.cluster.routing.serving import find_failing_servers, group_by_backend
 from console.cluster.snapshot import AppServer, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names

@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from console.change.actions.pools.abilities import can_drain
-from console.change.model.abridged import Abridged
-from console.change.model.plan import Plan
-from console.cluster.fault_tolerance.serving import group_by_backend
+from console.change.values.abridged import Abridged
+from console.change.values.plan import Plan
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.remaining_traffic import describe_fixes, join_routes
+from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum_sessions
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names, pluralize

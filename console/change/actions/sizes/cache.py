@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from console.change.actions.sizes.operations import SaveCacheSize, SetCacheSize
 from console.change.actions.sizes.proofs import HasCacheSize, HasStoredCacheSize
-from console.change.model.plan import Check, Step
+from console.change.values.plan import Check, Step
 from console.cluster.sizing import compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Health, Member, Node, Size, Snapshot
 from console.cluster.snapshot.inspection import CacheFacts

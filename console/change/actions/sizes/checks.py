@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.nodes.proofs import format_size
 from console.change.actions.sizes.cache import CacheChange
-from console.change.model.plan import Check
-from console.change.model.proof import is_outdated
+from console.change.values.plan import Check
+from console.change.values.proof import is_outdated
 from console.cluster.sizing import GIB, MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
 from console.cluster.snapshot import Node, Size, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine

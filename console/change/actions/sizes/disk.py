@@ -6,8 +6,8 @@ from math import isclose
 from console.change.actions.maintenance.checks import check_inspection_succeeded
 from console.change.actions.sizes.operations import GrowStorageLayer
 from console.change.actions.sizes.proofs import HasLayerSize
-from console.change.model.action import CurrentParameterValue
-from console.change.model.plan import Check, PlanError, Step
+from console.change.values.action import CurrentParameterValue
+from console.change.values.plan import Check, PlanError, Step
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.disk import DiskFacts, LayerKind, LayerSize

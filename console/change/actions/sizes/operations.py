@@ -1,6 +1,6 @@
 """Changes of a member's cache, and of the storage below a data directory."""
 
-from console.change.model.operation import NoSnapshotEffectMixin, Operation
+from console.change.values.operation import NoSnapshotEffectMixin, Operation
 from console.cluster.fault_tolerance.simulation import replace_member
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import Layer

@@ -1,7 +1,7 @@
 """Proofs that read the cache of a member, and the storage inside a node."""
 
-from console.change.model.evaluation import InspectionProofMixin
-from console.change.model.proof import Proof, ProofResult, is_outdated, make_no_data_result
+from console.change.values.evaluation import InspectionProofMixin
+from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import DiskFacts, Layer
 from console.cluster.snapshot.inspection import CacheFacts

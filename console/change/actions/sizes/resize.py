@@ -32,8 +32,8 @@ from console.change.actions.sizes.workers import (
     list_worker_notes,
     warn_of_worker_reload,
 )
-from console.change.model.abridged import Abridged
-from console.change.model.action import (
+from console.change.values.abridged import Abridged
+from console.change.values.action import (
     Action,
     CurrentParameterValue,
     CurrentParameterValues,
@@ -41,7 +41,7 @@ from console.change.model.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
+from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
 from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Node, ServiceState, Size, Snapshot

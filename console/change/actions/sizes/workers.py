@@ -5,7 +5,7 @@ from math import ceil
 
 from msgspec.structs import replace
 
-from console.change.model.plan import Check, Plan
+from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.capacity import estimate_server_sessions
 from console.cluster.fault_tolerance.whatif import Impact
 from console.cluster.remaining_traffic import is_out_of_service

@@ -7,9 +7,9 @@ from math import ceil
 
 from textual.content import Content
 
-from console.cluster.fault_tolerance.serving import group_by_state
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series, make_cluster_series
+from console.cluster.routing.serving import group_by_state
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.cluster.verdict.topology import sort_by_domain
 from console.cluster.verdict.verdict import Condition

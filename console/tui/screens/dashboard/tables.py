@@ -6,7 +6,7 @@ from typing import Any
 from msgspec.structs import replace
 from rich.cells import cell_len
 
-from console.cluster.fault_tolerance.serving import find_unusual_weights, group_by_state
+from console.cluster.routing.serving import find_unusual_weights, group_by_state
 from console.cluster.snapshot import Balancer, Health, Node, ReplicaSet, Snapshot
 from console.presentation.rows import Status
 from console.presentation.tiers import (

@@ -13,9 +13,9 @@ from textual.widgets import OptionList
 from textual.widgets.option_list import Option
 
 from console.change.actions.members.promote import resolve_promote_alias
-from console.change.model.action import Action
 from console.change.planning.data_wait import FreshDataWaiter
 from console.change.planning.registry import find_action
+from console.change.values.action import Action
 from console.system.error import OperatorError
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings

@@ -6,7 +6,7 @@ from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.content import Content
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.presentation.change_marks import ChangeMarks, predict_marks
 from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.layout import FRAME_HEIGHT, MIN_CHART_HEIGHT

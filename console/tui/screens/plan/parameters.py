@@ -9,9 +9,9 @@ from textual.content import Content
 from textual.widget import Widget
 from textual.widgets import Input
 
-from console.change.model.action import CurrentParameterValue, Parameter, ParameterValue
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.values.action import CurrentParameterValue, Parameter, ParameterValue
+from console.change.values.plan import Plan, PlanError
 from console.presentation.plans import describe_missing_value
 from console.session import Session
 from console.tui.form import compose_field

@@ -11,8 +11,8 @@ from textual.screen import Screen
 
 from console.change.actions.pools import drain
 from console.change.engine.run import Run
-from console.change.model.events import Event
-from console.change.model.plan import Plan
+from console.change.values.events import Event
+from console.change.values.plan import Plan
 from console.cluster.remaining_traffic import would_maint_move_clients
 from console.presentation.card import Card, present_card
 from console.presentation.change_marks import mark_targets

@@ -9,10 +9,10 @@ from textual.content import Content
 from textual.widgets import Button, Input
 
 from console.change.engine.run import Run
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan
 from console.change.planning.host_checks import list_questions
 from console.change.review.shown_plan import ShownPlan
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.verdict.verdict import Condition
 from console.presentation.change_marks import mark_targets

@@ -4,8 +4,8 @@ from collections.abc import Iterable
 
 from textual.content import Content
 
-from console.change.model.plan import Plan
 from console.change.review.required_confirmation import RequiredConfirmation
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import Impact
 from console.presentation.impact import present_impact_table
 from console.presentation.lines import Line

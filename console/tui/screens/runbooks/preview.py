@@ -9,7 +9,6 @@ from textual.containers import Horizontal, Vertical, VerticalScroll
 from textual.content import Content
 from textual.widgets import Button, Input
 
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
@@ -18,6 +17,7 @@ from console.change.runbook.library import adapt_to_machines
 from console.change.runbook.new_hosts import find_adding_action
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
+from console.change.values.action import ParameterValue
 from console.presentation.change_marks import mark_targets
 from console.presentation.field_names import name_fields_in_stages
 from console.presentation.rows import Row, Section

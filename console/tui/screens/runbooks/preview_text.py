@@ -6,12 +6,12 @@ from textual.content import Content
 
 from console.change.journal import JournalError
 from console.change.journal.stage_numbers import describe_stage_key, format_stage_number
-from console.change.model.action import ParameterValue
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, combine_impacts, count_elections
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.progress import RunbookProgress
+from console.change.values.action import ParameterValue
 from console.presentation.plans import present_impact
 from console.presentation.rows import Row, make_labelled_rows
 from console.presentation.runbooks import group_dry_run_results, present_stages

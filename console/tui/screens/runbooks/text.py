@@ -9,11 +9,11 @@ from typing import Any
 from textual.content import Content
 from textual.screen import Screen
 
-from console.change.model.events import EventKind
 from console.change.runbook.operator import RunbookEvent, StageQuestion
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.reboots import warn_of_reboot
 from console.change.runbook.target import check_condition, describe_target
+from console.change.values.events import EventKind
 from console.cluster.snapshot import Snapshot
 from console.presentation.field_names import name_fields, name_fields_in_plan
 from console.presentation.plans import present_check

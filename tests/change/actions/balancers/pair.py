@@ -4,8 +4,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin
 from console.session import Session
 from plugins.memory import World

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.plan import PlanError, describe_blocking_checks
+from console.change.values.plan import PlanError, describe_blocking_checks
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Admin, SuccessState
 from console.cluster.verdict.next_step import suggest_next_step

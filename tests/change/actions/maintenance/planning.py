@@ -1,7 +1,7 @@
 """What the tests of the maintenance actions share."""
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan, describe_blocking_checks
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan, describe_blocking_checks
 from console.session import Session
 from plugins.memory import World
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.plan import PlanError
+from console.change.values.plan import PlanError
 from console.values.outcome import Outcome
 from tests.change.action_cases import complete, start_confirmed
 from tests.change.actions.maintenance.planning import make_plan, read_refusals

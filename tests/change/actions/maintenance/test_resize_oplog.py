@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.plan import PlanError
+from console.change.values.plan import PlanError
 from tests.change.action_cases import complete
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session

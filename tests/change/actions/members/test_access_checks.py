@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from console.api import ConnectionString, DatabaseAccess, DatabasePath, ShellError
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
 from console.change.planning.judgement import judge_operations
+from console.change.values.plan import Plan
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.snapshot import Admin, Severity
 from console.inspection.database_access import MAX_ASKED_SERVERS, choose_servers

@@ -7,9 +7,9 @@ import pytest
 
 from console.change.actions.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan, PlanError
 from console.cluster.configuration import list_member_configs
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Health, MemberState, Snapshot

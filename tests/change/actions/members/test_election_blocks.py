@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.model.plan import describe_blocking_checks
-from console.cluster.fault_tolerance.candidates import list_candidates
+from console.change.values.plan import describe_blocking_checks
+from console.cluster.replication.successors import list_successors
 from console.session import Session
 from console.values.outcome import Outcome
 from tests.change.engine.runs import finished
@@ -30,7 +30,7 @@ async def test_a_member_that_has_stepped_down_is_no_candidate_in_any_console(tmp
     ):
         await carried_out(one, "step-down", "db1")
         await two.refresh()
-        whys = {candidate.member: candidate.rejection_reason for candidate in list_candidates(two.snapshot)}
+        whys = {candidate.member: candidate.rejection_reason for candidate in list_successors(two.snapshot)}
         assert whys["db1"].startswith("election not allowed for ")
         assert "`unfreeze db1`" in whys["db1"]
         primary = two.snapshot.replica_set.primary

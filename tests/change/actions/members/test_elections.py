@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from console.change.model.plan import Plan
 from console.change.planning.planner import find_reversal
 from console.change.planning.registry import find_action
 from console.change.reports.lasting_changes import list_lasting_changes
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import count_elections, dry_run
 from console.change.runbook.selectors import select_nodes
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.cluster import PriorityHold
 from console.config.locations import BUNDLED_RUNBOOKS_DIR

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from console.change.actions.members.operations import ForceReconfigure
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import ACTIONS, find_action
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot

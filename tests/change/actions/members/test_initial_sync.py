@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from console.change.actions.maintenance.data_proofs import MemberResynced
 from console.change.actions.members.configuration_proofs import MemberSynced
-from console.change.model.abridged import abridge
-from console.change.model.proof import ProofResult
+from console.change.values.abridged import abridge
+from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Health, MemberState, ServiceState, Snapshot, SyncPhase, SyncProgress
 from console.cluster.snapshot.disk import DataDiskUsage
 from console.values.reason import Reason, ReasonCode

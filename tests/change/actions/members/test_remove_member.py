@@ -7,8 +7,8 @@ import pytest
 
 from console.change.actions.members.configuration_proofs import MemberRemoved
 from console.change.actions.members.operations import Reconfigure
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan, PlanError
 from console.cluster.configuration import list_member_configs
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Health, MemberState, Snapshot, WriteConcern

@@ -6,8 +6,8 @@ import pytest
 
 from console.change.actions.members.configuration_proofs import StaysSecondary
 from console.change.actions.members.operations import Freeze, Reconfigure
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.refusals import refusal
 from tests.cluster.pictures import calm, primary_lost, with_member

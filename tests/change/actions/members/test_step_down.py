@@ -8,8 +8,8 @@ import pytest
 from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.actions.members.operations import StepDown
 from console.change.actions.members.step_down import PARAMETERS
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.values.freshness import MAX_OBSERVATION_AGE_S

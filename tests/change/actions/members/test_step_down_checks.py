@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from console.change.model.plan import Check, Plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import Snapshot
 from tests.change.planning.limits import make_plan, with_set
 from tests.cluster.pictures import calm, with_member

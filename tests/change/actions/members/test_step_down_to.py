@@ -9,9 +9,9 @@ from console.change.actions.members.configuration import check_config_versions
 from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
 from console.change.actions.members.operations import Reconfigure, StepDown
 from console.change.actions.members.step_down_to import add_handover_steps, sort_candidates
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
-from console.cluster.fault_tolerance.candidates import list_candidates
+from console.change.values.plan import Plan, PlanError
+from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Snapshot
 from console.values.freshness import MAX_OBSERVATION_AGE_S
 from tests.change.refusals import refusal
@@ -69,13 +69,13 @@ def test_a_temporary_lag_of_the_chosen_member_is_checked_again_before_the_step_d
 
 
 def test_the_chosen_member_comes_first_and_the_others_keep_their_order() -> None:
-    candidates = sort_candidates(list_candidates(build_set(5)), "db4")
+    candidates = sort_candidates(list_successors(build_set(5)), "db4")
     assert [candidate.member for candidate in candidates] == ["db4", "db2", "db3", "db5"]
 
 
 def test_a_member_that_can_take_over_does_not_replace_the_chosen_one() -> None:
     snapshot = with_member(calm(), "db3", lag_s=48.0)
-    extended = add_handover_steps(plan(snapshot, ""), snapshot, "db3", list_candidates(snapshot), ["db2"])
+    extended = add_handover_steps(plan(snapshot, ""), snapshot, "db3", list_successors(snapshot), ["db2"])
     assert [check.name for check in extended.blocking_checks] == ["chosen successor db3"]
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from console.change.actions.members.stop_checks import check_member_can_stop, check_stop_is_safe_for_data
-from console.change.model.plan import Check
+from console.change.values.plan import Check
 from console.cluster.snapshot import Snapshot
 from tests.cluster.pictures import calm, primary_lost, with_member
 

@@ -4,9 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.actions.members.tagged_reads import FALLBACK_FIX, warn_of_lost_tags
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Check, Plan
 from console.change.planning.registry import find_action
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import ServiceState, Snapshot
 from tests.cluster.pictures import calm, with_member
 

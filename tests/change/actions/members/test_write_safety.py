@@ -2,9 +2,9 @@
 
 import pytest
 
-from console.change.model.action import ParameterValue
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
 from tests.change.refusals import refusal, warned

@@ -10,8 +10,8 @@ from console.change.actions.nodes.installation_checks import (
     add_installation_checks,
     check_same_files,
 )
-from console.change.model.plan import Plan, PlannedHold
-from console.cluster.fault_tolerance.installations import (
+from console.change.values.plan import Plan, PlannedHold
+from console.cluster.installations import (
     join_server_names,
     list_differences,
     list_servers_reporting_item,

@@ -8,8 +8,8 @@ import msgspec
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.cluster.fault_tolerance.installations import list_differences
 from console.cluster.findings.requirements import check_requirements
+from console.cluster.installations import list_differences
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind, Installation
 from console.config.clusterfile import ClusterFileError

@@ -11,10 +11,10 @@ from console.change.actions.members.operations import StepDown
 from console.change.actions.nodes.operations import Resize, StartOrStopService
 from console.change.actions.nodes.proofs import HasServiceState, MemberCanStop
 from console.change.actions.pools.operations import SetAdminState
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.sizing import compute_default_cache_bytes
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot

@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from console.change.actions.members.add_secondary import ACTION
 from console.change.actions.nodes.preparation import add_preparation_check
-from console.change.model.plan import Plan
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.planner import make_plan
 from console.change.review.shown_plan import PLAN_EXPIRY_S, ShownPlan
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.simulation import simulate_member_added
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Health, ServiceState, Snapshot

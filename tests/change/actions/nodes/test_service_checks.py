@@ -10,8 +10,8 @@ import pytest
 from console.api import Verification
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.engine.run import Confirmation
-from console.change.model.plan import Plan
 from console.change.planning.registry import ACTIONS
+from console.change.values.plan import Plan
 from console.session import Session
 from console.system.waiting import wait_until
 from console.values.outcome import Outcome

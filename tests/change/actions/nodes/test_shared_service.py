@@ -10,9 +10,9 @@ import pytest
 from msgspec.structs import replace
 
 from console import api
-from console.change.model.plan import Plan
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_machines, load_runbook
+from console.change.values.plan import Plan
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins._discovery.inventory import InventoryReader
@@ -22,8 +22,8 @@ from tests.change.engine.runs import finish, recover_as_person, start_as_person,
 from tests.change.runbook.operator import Says, followed
 from tests.change.runbook.shared_machines import Rebooter, identify_machines, list_leftovers, open_site, start_patch
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
-from tests.contract.replay import systemd
-from tests.contract.replay.host import said
+from tests.contract.fake_vendors import systemd
+from tests.contract.fake_vendors.host import said
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)

@@ -7,9 +7,9 @@ import pytest
 
 from console.change.actions.nodes.operations import StartOrStopService
 from console.change.actions.nodes.proofs import MemberRejoined
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, PeerView, ReplicaSet, ServiceState, Snapshot
 from tests.change.actions.nodes.stopped_nodes import stopped

@@ -8,7 +8,7 @@ from unittest.mock import patch
 import pytest
 
 from console.api import Verification
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.inspection.configuration_checks import TEST_TIMEOUT_S
 from console.session import Session
 from console.values.outcome import Outcome

@@ -7,8 +7,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.actions.pools.ended_sessions import list_ended_sessions, warn_of_ended_sessions
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, Snapshot
 from plugins.memory import World
 from tests.change.engine.runs import finish, start_as_person

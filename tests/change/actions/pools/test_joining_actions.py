@@ -14,9 +14,9 @@ from console.change.actions.pools.join_proofs import (
 )
 from console.change.actions.pools.operations import AddServers, DeleteServers, SetAdminState, SetWeights
 from console.change.actions.pools.proofs import HasWeight
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.values.operation import Wait
+from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, Snapshot
 from tests.cluster.pictures import (

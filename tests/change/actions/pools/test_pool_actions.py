@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.actions.pools.operations import SetAdminState
-from console.change.model.operation import Wait
-from console.change.model.plan import Check, Plan, PlanError, Step
 from console.change.planning.registry import find_action
+from console.change.values.operation import Wait
+from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Fault, Health, Snapshot
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_balancer, with_pools, with_server

@@ -3,8 +3,8 @@
 import pytest
 
 from console.change.actions.pools.ready import ACTION
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, Health, Snapshot
 from tests.cluster.pictures import calm, with_pools
 

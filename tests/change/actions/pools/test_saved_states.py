@@ -6,8 +6,8 @@ import pytest
 
 from console.change.actions.balancers.operations import RestorePools
 from console.change.actions.balancers.pool_state import DisabledServer
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, SavedState, Snapshot
 from tests.cluster.pictures import calm, with_pools
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.change.values.plan import Plan
 from console.cluster.snapshot import Health
 from tests.cluster.pictures import calm, with_pools
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.plan import Plan
+from console.change.values.plan import Plan
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Size
 from console.session import Session

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.model.plan import PlanError
 from console.change.runbook.error import RunbookError
 from console.change.runbook.execution import RunbookRun
+from console.change.values.plan import PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.sizing import GIB
 from plugins.memory.member_files import DEFAULT_DISK

@@ -1,0 +1,199 @@
+"""What clients got between two moments: the one before-and-after value of runs, drills and runbooks."""
+
+from collections.abc import Iterator
+
+from msgspec import field
+
+from console.cluster.routing.virtual_addresses import list_virtual_addresses
+from console.cluster.snapshot import Health, Snapshot, Traffic
+from console.cluster.snapshot.outcomes import add_up
+from console.cluster.text import pluralize
+from console.values.duration import format_rounded_duration, format_short_duration
+from console.values.immutable import Immutable
+
+
+class ServiceReading(Immutable, kw_only=True):
+    """The counters and the Primary at one moment. Runbooks store it."""
+
+    totals: Traffic | None = None
+    """Since the console started; None if no load balancer counts answers."""
+    missing_data_notes: tuple[str, ...] = field(default=(), name="uncounted")
+    primary: str = ""
+    term: int | None = None
+    primary_gap_s: float | None = field(default=None, name="gap_s")
+    probes_succeeded: int = 0
+    probes_failed: int = 0
+    """The requests of this console to the addresses of the whole site, since it started."""
+    holder_by_address: dict[str, str] = field(default_factory=dict)
+    """The virtual addresses that exactly one host has."""
+
+
+class PrimaryChange(Immutable, kw_only=True):
+    """A new Primary, or the same one in a new term."""
+
+    old_primary: str
+    new_primary: str
+    term: int
+    time_without_primary_s: float | None
+    """Time without a Primary, as measured by the console; None: not measured."""
+
+    @property
+    def summary(self) -> str:
+        change = f"Primary is {self.new_primary or 'none'} in term {self.term}, was {self.old_primary or 'none'}"
+        gap_s = self.time_without_primary_s
+        return f"{change}; no Primary for {'an unknown time' if gap_s is None else format_short_duration(gap_s)}"
+
+
+class SlowPeriod(Immutable, kw_only=True):
+    """The time in which requests were clearly slower than before."""
+
+    duration_s: float
+    response_ms: float
+    """The mean in that time."""
+    usual_ms: float
+    is_from_probe: bool = False
+
+    @property
+    def summary(self) -> str:
+        subject = "test requests to the site" if self.is_from_probe else "requests"
+        mean = format_short_duration(self.response_ms / 1000)
+        usual = format_short_duration(max(1.0, self.usual_ms) / 1000)
+        duration = format_rounded_duration(self.duration_s)
+        return f"{subject} were slower for about {duration}: {mean} on average instead of {usual}"
+
+
+class ClientImpact(Immutable, kw_only=True):
+    """The outcomes of requests and the pause of writes in a period."""
+
+    requests: Traffic | None = None
+    """None if they were not counted."""
+    missing_data_notes: tuple[str, ...] = ()
+    """What `requests` does not include, and why."""
+    election: PrimaryChange | None = None
+    time_without_primary_s: float = 0.0
+    """The longest time in which no member accepted writes. A step-down that fails has one too, but no election."""
+    write_failure: str = ""
+    """Why writes failed for another reason, and whether they still do, as a clause."""
+    write_gap_s: float | None = None
+    """The longest time between two test writes; None without them."""
+    probes: Traffic = Traffic()
+    """The requests of this console. They also show failures that no load balancer counts, such as those of TLS."""
+    outage: str = ""
+    """Why no request could succeed for some of the time. Clients that reach no load balancer are in no counter."""
+    ended_sessions: tuple[str, ...] = ()
+    """Clauses on the sessions that the change has ended. A load balancer need not count these as failures."""
+    proof_note: str = ""
+    """Why it is not proved that clients are served at the end of the period."""
+    slow_period: SlowPeriod | None = None
+    """None if none was measured."""
+
+    @property
+    def has_traffic(self) -> bool:
+        return bool(self.requests and (self.requests.answered or self.requests.waiting))
+
+    @property
+    def write_pause_s(self) -> float | None:
+        """None if there was always a Primary, or if it is unknown. Without `write_gap_s`, clients waited longer."""
+        if self.time_without_primary_s:
+            return self.write_gap_s or self.time_without_primary_s
+        return (self.write_gap_s or self.election.time_without_primary_s) if self.election else None
+
+    def describe(self) -> str:
+        """`Clients: 3 of 41 requests failed; writes paused for 420 ms`; empty if there is nothing to report."""
+        return f"Clients: {self.summary}" if self.summary else ""
+
+    @property
+    def summary(self) -> str:
+        return "; ".join(self._list_parts())
+
+    def _list_parts(self) -> Iterator[str]:
+        yield from self.ended_sessions
+        counted = ""
+        if self.requests and self.has_traffic:
+            waiting = self.requests.waiting
+            counted = self.requests.describe(has_uncounted_failures=bool(self.ended_sessions))
+            counted += f", {waiting} still waiting" if waiting else ""
+        if self.outage and not (self.probes.failed or (self.requests and self.requests.failed)):
+            failure = f"not served for a time ({self.outage})"
+            counted = f"{failure}; counted by the load balancers: {counted}" if counted else failure
+        if requests := add_probe_failures(counted, self.requests or Traffic(), self.probes):
+            yield requests
+        if self.slow_period:
+            yield self.slow_period.summary
+        if self.proof_note:
+            yield self.proof_note
+        if self.write_pause_s:
+            bound = "" if self.write_gap_s else "at least "
+            yield f"writes paused for {bound}{format_short_duration(self.write_pause_s)}"
+        elif self.election:
+            yield "the pause of writes was not measured"
+        if self.write_failure:
+            yield self.write_failure
+        if self.missing_data_notes:
+            yield f"requests not counted: {', '.join(self.missing_data_notes)}"
+
+
+def add_probe_failures(text: str, counted: Traffic, probes: Traffic) -> str:
+    """The text about the counted requests, with the failed probes. It never begins with "none failed" if some did."""
+    if not probes.failed:
+        return text
+    failures = f"{probes.failed} of {pluralize(probes.answered, 'test request')} to the site failed"
+    if counted.failed:
+        return f"{text}; {failures}"
+    return f"{failures}; counted by the load balancers: {text}" if counted.answered else failures
+
+
+def read_service(snapshot: Snapshot) -> ServiceReading:
+    replica_set = snapshot.replica_set
+    backends = (backend for balancer in snapshot.balancers for backend in balancer.facts.backends)
+    is_counted = any(backend.has_response_counters for backend in backends)
+    probes = add_up([probe.outcomes for probe in snapshot.probes if not probe.balancer])
+    return ServiceReading(
+        totals=snapshot.availability.requests.totals if is_counted else None,
+        missing_data_notes=tuple(
+            f"{balancer.name} {'has no counters' if balancer.health is Health.UP else 'did not answer'}"
+            for balancer in snapshot.balancers
+            if balancer.health is not Health.UP or not balancer.facts.has_response_counters
+        ),
+        primary=replica_set.primary.name if replica_set.primary else "",
+        term=replica_set.term,
+        primary_gap_s=replica_set.primary_gap_s,
+        probes_succeeded=probes.succeeded,
+        probes_failed=probes.failed,
+        holder_by_address={
+            shared.address: shared.holders[0] for shared in list_virtual_addresses(snapshot) if len(shared.holders) == 1
+        },
+    )
+
+
+def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImpact:
+    """What clients got between two readings of the same console."""
+    notes = {*before.missing_data_notes, *after.missing_data_notes, *_describe_moves(before, after)}
+    return ClientImpact(
+        requests=after.totals - before.totals if before.totals and after.totals else None,
+        missing_data_notes=tuple(sorted(notes)),
+        election=find_primary_change(before, after),
+        probes=Traffic(
+            succeeded=max(0, after.probes_succeeded - before.probes_succeeded),
+            failed=max(0, after.probes_failed - before.probes_failed),
+        ),
+    )
+
+
+def _describe_moves(before: ServiceReading, after: ServiceReading) -> Iterator[str]:
+    """A move makes the count incomplete, because no load balancer sees the connections that it breaks."""
+    for address, holder in before.holder_by_address.items():
+        if after.holder_by_address.get(address, holder) != holder:
+            yield f"{holder} lost any open connections when {address} moved"
+
+
+def find_primary_change(before: ServiceReading | None, after: ServiceReading | None) -> PrimaryChange | None:
+    """The newest change of the Primary between two readings; None if there was none."""
+    if before is None or after is None or before.term is None or after.term is None or after.term <= before.term:
+        return None
+    return PrimaryChange(
+        old_primary=before.primary,
+        new_primary=after.primary,
+        term=after.term,
+        time_without_primary_s=after.primary_gap_s,
+    )

@@ -1,0 +1,54 @@
+"""Events of a run, as the screen, the command line and the journal read them."""
+
+from datetime import datetime
+from enum import StrEnum
+
+from console.change.values.client_impact import ClientImpact
+from console.values.immutable import Immutable
+
+
+class EventKind(StrEnum):
+    """Kinds of events; part of the command-line interface."""
+
+    REFUSED = "refused"
+    STEP_STARTED = "doing"
+    STEP_VERIFIED = "proved"
+    FAILED = "failed"
+    UNDOING = "undoing"
+    UNDONE = "undone"
+    DONE = "done"
+    UNKNOWN = "unknown"
+
+
+def join_sentences(first: str, second: str) -> str:
+    """Join two sentences; the first may already end with a full stop."""
+    return f"{first.removesuffix('.')}. {second}"
+
+
+class Event(Immutable, kw_only=True):
+    """One thing that happened in a run."""
+
+    at: datetime
+    run_id: str
+    kind: EventKind
+    step: int | None
+    """Counted from 1; None for the run as a whole."""
+    message: str
+    choices: tuple[str, ...] = ()
+    """The run waits for one of these answers, given with `Run.answer`."""
+    question: str = ""
+    """The message without the choices."""
+    client_impact: ClientImpact | None = None
+    """Only in the last event."""
+    note: str = ""
+    """What a completed change has not achieved, such as moving sticky clients; only in the last event."""
+    is_progress: bool = False
+    """The present state of a wait."""
+    is_minor: bool = False
+    """Progress that only updates figures: screens show it, and logs leave it out."""
+
+    @property
+    def full_message(self) -> str:
+        """With what clients got."""
+        clients = self.client_impact.describe() if self.client_impact else ""
+        return join_sentences(self.message, clients) if clients else self.message

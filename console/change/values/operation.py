@@ -1,0 +1,120 @@
+"""The interface of operations, and the one that changes nothing."""
+
+from abc import abstractmethod
+from typing import ClassVar
+
+from msgspec.structs import astuple
+
+from console.change.values.proof import Proof
+from console.cluster.snapshot import Admin, Snapshot
+from console.instances.plugin_instances import PluginInstances
+from console.values.immutable import Immutable
+
+
+class Operation:
+    """One change, as data. A subclass is also `Immutable`, and its `tag` is its name in stored plans."""
+
+    __slots__ = ()
+    causes_election: ClassVar[bool]
+    """It causes an election, or a reconfiguration that can lead to one: this must not happen twice in a short time."""
+    is_wait: ClassVar[bool] = False
+    """It changes nothing, so a stop may end its step at any time."""
+    moves_primary: ClassVar[bool] = False
+    moves_virtual_address: ClassVar[bool] = False
+
+    def __init_subclass__(cls) -> None:
+        required = ("apply", "causes_election", "format_command", "predict_snapshot")
+        if missing := [name for name in required if getattr(cls, name, None) is getattr(Operation, name, None)]:
+            raise TypeError(f"the operation {cls.__name__} must define {', '.join(missing)}")
+
+    @abstractmethod
+    async def apply(self, plugins: PluginInstances) -> None:
+        """Send the operation. Raises Refused if it was not applied, or Unclear if the answer was lost."""
+
+    @abstractmethod
+    def format_command(self, plugins: PluginInstances) -> str:
+        """The exact commands that would be sent, one per line. Raises Refused if they cannot be."""
+
+    @abstractmethod
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        """The snapshot afterwards, without effects that end by themselves."""
+
+    @property
+    def started_service(self) -> str:
+        """The node whose service it starts, if any."""
+        return ""
+
+    @property
+    def stopped_service(self) -> str:
+        """The node whose service it stops, if any."""
+        return ""
+
+    @property
+    def reloaded_service(self) -> str:
+        """The node whose service it reloads, if any."""
+        return ""
+
+    @property
+    def used_machine(self) -> str:
+        """The node on whose machine it runs commands, if any."""
+        return self.started_service or self.stopped_service or self.reloaded_service
+
+    @property
+    def changed_balancers(self) -> tuple[str, ...]:
+        """The load balancers to which it sends commands."""
+        return ()
+
+    @property
+    def new_admin_state(self) -> Admin | None:
+        """The state that it gives a server in its pools, if any."""
+        return None
+
+    @property
+    def interrupts_service(self) -> bool:
+        """Whether a node gives up its work by it, so that others must take over."""
+        return self.moves_primary or bool(self.stopped_service)
+
+    def list_cluster_references(self) -> tuple[object, ...]:
+        """Its values that a console must see in the cluster itself before it takes over a run with it."""
+        assert isinstance(self, Immutable)
+        return astuple(self)
+
+    def list_reconfigured_members(self) -> tuple[str, ...]:
+        """The addresses of the members whose configuration it changes."""
+        return ()
+
+    def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
+        """(address, seconds) of members that then cannot be elected for that time; 0: they can again."""
+        return ()
+
+    def make_recheck_proof(self, proof: Proof) -> Proof | None:
+        """The part of its step's proof that must still hold after changes to other nodes; None: nothing."""
+        return proof
+
+
+class NoSnapshotEffectMixin:
+    """For an operation whose effect only an inspection shows."""
+
+    __slots__ = ()
+
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        return snapshot
+
+    def make_recheck_proof(self, proof: Proof) -> Proof | None:
+        return None
+
+
+class Wait(Immutable, Operation, tag="Wait"):
+    """Change nothing; the step is its proof."""
+
+    causes_election = False
+    is_wait = True
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        pass
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return ""
+
+    def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
+        return snapshot

@@ -1,0 +1,415 @@
+"""A plan is data without branches: checks, then steps, each with an operation, its proof and its rollback.
+
+What the operator reads, rehearses, runs, rolls back and audits is the same value with one hash.
+"""
+
+import hashlib
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from difflib import SequenceMatcher
+from typing import Any
+
+import rfc8785
+from msgspec import field
+from msgspec.structs import replace
+
+from console.change.values.operation import Operation, Wait
+from console.change.values.proof import Proof
+from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.snapshot import Admin, Health
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.preparation import Preparation
+from console.cluster.text import format_name_suggestion, join_names
+from console.config.editing import NewNode
+from console.system.error import OperatorError
+from console.values.identity_cache import cache_by_identity
+from console.values.immutable import Immutable, list_compared_fields
+from console.values.reason import PASSING_CAUSES, ReasonCode, classify
+
+RESULTS_BY_SEVERITY = ("ok", "warning", "failed")
+SLOW_READ_FIX = "try again; if this stays, `watchkeeper config test` shows what does not answer"
+UNREAD_VALUES = ("None", "unknown")
+"""How a fingerprint stores what has not been read."""
+STORED_OBJECT_PATTERN = re.compile(r"\w+\(")
+"""The beginning of a value such as `Size(cpus=2.0, …)`."""
+
+
+class PlanError(OperatorError):
+    """No plan can be made (unknown target or parameter); the message names the nearest valid one."""
+
+    def __init__(self, problem: str, *, parameter: str = "", unknown_name: str | None = None) -> None:
+        """`parameter` is the one with an invalid value; `unknown_name` is a node that was not found."""
+        super().__init__(f"--{parameter}: {problem}" if parameter else problem)
+        self.problem = problem
+        self.parameter = parameter
+        self.unknown_name = unknown_name
+
+    @classmethod
+    def from_unknown_name(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> "PlanError":
+        """The error for a name that is not among `names`."""
+        choices = f"{format_name_suggestion(name, names)}there are: {', '.join(names) or 'none'}"
+        return cls(f"no {kind} '{name}'; {choices}{advice}", unknown_name=name)
+
+
+class Check(Immutable, kw_only=True):
+    """One condition for the first operation: what was tested, what was found, and what was expected."""
+
+    name: str = field(name="says")
+    ok: bool
+    actual: str = field(name="value")
+    expected: str = field(name="limit")
+    fix: str = ""
+    is_warning_only: bool = field(name="warns", default=False)
+    skipped_balancer: str = ""
+    """A load balancer that the plan does not change, because this check has found it down."""
+    unreachable_balancer: str = ""
+    """A load balancer that the plan does not change, although it may still serve clients."""
+    lasts_for_run: bool = False
+    """It has passed on evidence that the run itself ends, so it is not repeated between the steps."""
+    unread_cause: ReasonCode | None = None
+    """Why its subject could not be read; None if it was read."""
+    preparation: Preparation | None = None
+    """For an unprepared host: each difference, and what corrects them."""
+
+    @classmethod
+    def from_failed_read(cls, name: str, reason: str, *, fix: str = "") -> "Check":
+        """The warning that something is unknown. The plan waits for it, and then needs a typed name."""
+        cause = classify(reason)
+        return cls(
+            name=name,
+            ok=False,
+            actual=f"unknown: {cause.problem}",
+            expected="readable",
+            fix=fix or cause.fix,
+            is_warning_only=True,
+            unread_cause=cause.code,
+        )
+
+    def mark_if_unanswered(self, reason: str, fix: str = SLOW_READ_FIX) -> "Check":
+        """If it has failed because a read was too slow, it says only that, and the plan waits for the next read."""
+        cause = classify(reason)
+        if self.ok or cause.code not in PASSING_CAUSES:
+            return self
+        return replace(self, actual=f"unknown: {cause.problem}", fix=fix, unread_cause=cause.code)
+
+    @property
+    def is_blocking(self) -> bool:
+        """It has failed, and is more than a warning."""
+        return not self.ok and not self.is_warning_only
+
+    @property
+    def expected_with_fix(self) -> str:
+        return f"{self.expected}; {self.fix}" if self.fix else self.expected
+
+    @property
+    def expected_text(self) -> str:
+        """With the fix only if the check has failed."""
+        return self.expected if self.ok else self.expected_with_fix
+
+    @property
+    def result(self) -> str:
+        """`ok`, `warning` or `failed`, as every output calls it."""
+        if self.ok:
+            return "ok"
+        return "warning" if self.is_warning_only else "failed"
+
+    def describe(self) -> str:
+        """`NAME: FOUND (expected: EXPECTED)`."""
+        return f"{self.name}: {self.actual}" + (f" (expected: {self.expected_text})" if self.expected_text else "")
+
+
+def merge_checks(checks: Iterable[Check], further: Iterable[Check]) -> list[Check]:
+    """Add further checks; one that has the name of an earlier check replaces it only if its result is worse."""
+    merged = list(checks)
+    for check in further:
+        index = next((index for index, known in enumerate(merged) if known.name == check.name), None)
+        if index is None:
+            merged.append(check)
+        else:
+            merged[index] = max(merged[index], check, key=lambda each: RESULTS_BY_SEVERITY.index(each.result))
+    return merged
+
+
+class Step(Immutable, kw_only=True):
+    """One operation, its proof and its rollback."""
+
+    description: str = field(name="does")
+    op: Operation
+    proof: Proof
+    precondition: Proof | None = field(name="expects", default=None)
+    """Must hold right before the operation; otherwise the step is not started."""
+    undo: Operation | None = None
+    undo_proof: Proof | None = field(name="undone", default=None)
+    """Must hold after the rollback."""
+    undo_note: str = field(name="undo_says", default="")
+    """Without `undo`: why there is no rollback. With `undo`: what the rollback does."""
+    undo_leftover: str = ""
+    """What stays changed after the rollback, as a clause; empty if the rollback is exact."""
+    timeout_s: float = field(name="patience_s", default=15.0)
+    """Timeout for the proof."""
+    stable_for_s: float = field(name="steady_s", default=0.0)
+    """Time for which the proof must keep holding."""
+    timeout_choices: tuple[str, ...] = field(name="asks", default=())
+    """Choices for the operator at the timeout; empty: the plan is rolled back."""
+    undo_failure_stops_rollback: bool = field(name="bears", default=False)
+    """If the rollback of this step fails, earlier steps are not rolled back."""
+    failure_warning: str = ""
+    """If it is set, a failure of this step rolls nothing back, and the result has this sentence."""
+    end_sessions_operation: Operation | None = field(name="ends", default=None)
+    """Operation of the choice `end-sessions`."""
+    command: str = ""
+    """The exact command, filled in by the plugin that would send it."""
+
+
+def make_wait_step(description: str, proof: Proof, timeout_s: float, **fields: Any) -> Step:
+    """A step that only waits for its proof, with further fields of `Step`."""
+    note = "this step changes nothing"
+    return Step(description=description, op=Wait(), proof=proof, undo_note=note, timeout_s=timeout_s, **fields)
+
+
+class PlannedHold(Immutable, kw_only=True, tag="Holding"):
+    """The hold that is recorded for the target when its plan is done."""
+
+    admin_state: Admin = field(name="admin")
+    """READY: ends an earlier hold."""
+    duration_s: float | None = field(name="for_s", default=None)
+    """None: until the server is set to ready."""
+    service_stopped: bool = field(name="stopped", default=False)
+    """The service is stopped, too: `start` ends the hold."""
+    fault: str = ""
+    """This field and the following ones are as in `Hold`."""
+    is_downtime: bool = False
+    is_persisted: bool = False
+
+
+class Detour(Immutable, kw_only=True):
+    """What sends the clients around the target, if they fail after a step that cannot be reversed."""
+
+    step: Step
+    hold: PlannedHold
+    repair: str
+    """What the operator must do afterwards, as a sentence."""
+
+
+class Plan(Immutable, kw_only=True):
+    """What an action would do to one target, made from one snapshot."""
+
+    action: str = ""
+    """Set by `Action.make_plan`, as are effect, target, parameters and cluster."""
+    effect: Effect = Effect.OTHER
+    target: str = ""
+    parameters: Mapping[str, str | int | float] = field(default_factory=dict)
+    title: str
+    cluster: str = ""
+    checks: tuple[Check, ...] = ()
+    steps: tuple[Step, ...] = ()
+    impact: Impact
+    state_fingerprint: tuple[tuple[str, str], ...] = field(default=(), name="fingerprint")
+    """The state that it was made from: (key, value). It is stored and hashed, so its keys must not be reworded."""
+    notes: tuple[str, ...] = ()
+    """Facts to know before confirming, such as what a drain does not stop."""
+    hold: PlannedHold | None = None
+    """None: no hold is recorded."""
+    detour: Detour | None = None
+    """The `undo_note` of that step announces it."""
+    may_end_downtime: bool = False
+    """It was made during a planned downtime, and may let clients in."""
+    overridden_hold_owner: str = field(name="held_by", default="")
+    """Another operator, whose stop or hold of the target this plan ends."""
+    new_node: NewNode | None = None
+    """The lines for a target that is not in the cluster file."""
+    hash_version: int = 2
+    """1 for a plan that Watchkeeper 0.1 has stored."""
+
+    @property
+    def causes_election(self) -> bool:
+        """Whether any step causes an election or a reconfiguration."""
+        return any(step.op.causes_election for step in self.steps)
+
+    @property
+    def waits_for_copy(self) -> bool:
+        return any(step.proof.waits_for_copy for step in self.steps)
+
+    @property
+    def is_impact_temporary(self) -> bool:
+        return self.effect.is_temporary or self.impact.is_temporary
+
+    @property
+    def hash(self) -> str:
+        """Identity of the steps and of the state that they were made from: 16 hex digits."""
+        return self._compute_hash(self.hash_version)
+
+    def matches_hash(self, plan_hash: str) -> bool:
+        """Whether this is its hash, as this version or an earlier one prints it."""
+        return plan_hash in (self.hash, self._compute_hash(1))
+
+    @cache_by_identity  # every record of a run has the hash
+    def _compute_hash(self, version: int) -> str:
+        if version == 1:  # it depends on the wording
+            steps = [[step.description, step.command, step.proof.description, step.timeout_s] for step in self.steps]
+        else:
+            steps = [_list_values((step.op, step.command, step.proof, step.timeout_s)) for step in self.steps]
+        request = {"action": self.action, "target": self.target, "parameters": dict(self.parameters)}
+        return _hash_json({**request, "steps": steps, "fingerprint": self.state_fingerprint})
+
+    @property
+    def fingerprint_hash(self) -> str:
+        """Identity of the state alone."""
+        return _hash_json([list(pair) for pair in self.state_fingerprint])
+
+    @property
+    def blocking_checks(self) -> tuple[Check, ...]:
+        """Failed checks; a plan with any is not run."""
+        return tuple(check for check in self.checks if check.is_blocking)
+
+    @property
+    def is_safe_with_warnings(self) -> bool:
+        """The impact is safe, but a check has failed, at least with a warning: then it is not called safe."""
+        return self.impact.grade is SafetyGrade.SAFE and not all(check.ok for check in self.checks)
+
+    @property
+    def unread_checks(self) -> tuple[Check, ...]:
+        """The warnings about what could not be read."""
+        return tuple(check for check in self.checks if check.unread_cause)
+
+    @property
+    def unreachable_balancers(self) -> tuple[str, ...]:
+        """The load balancers that it leaves out without knowing their state. Only the cluster's name confirms that."""
+        return tuple(check.unreachable_balancer for check in self.checks if check.unreachable_balancer)
+
+    @property
+    def text_to_type(self) -> str | None:
+        """The cluster for an unsafe plan, the target for a degraded one, and nothing for a safe one.
+
+        A safe plan also needs the target if it ends another operator's hold, or if something could not be read.
+        """
+        if self.impact.grade is SafetyGrade.UNSAFE or self.unreachable_balancers:
+            return self.cluster
+        if self.impact.grade is SafetyGrade.DEGRADED:
+            return self.target
+        if self.overridden_hold_owner or self.unread_checks:
+            return self.target or self.cluster
+        return None
+
+    def is_confirmed_by(self, typed_text: str | None, *, is_script: bool) -> bool:
+        """Whether a confirmation with this text is enough; None stands for `--yes` or one key.
+
+        The name of the cluster confirms every plan, so a script keeps working when its plan gets a better grade.
+        A script has no terminal. For a safe plan it never needs a name, and must be shown the warnings instead.
+        """
+        if self.unreachable_balancers:
+            return typed_text == self.cluster
+        if self.text_to_type is None or typed_text in (self.text_to_type, self.cluster):
+            return True
+        return self.impact.grade is SafetyGrade.SAFE and is_script
+
+    @property
+    def risk_description(self) -> str:
+        """Completes "This plan …"."""
+        if self.overridden_hold_owner:
+            return f"ends the stop or hold of {self.target} by {self.overridden_hold_owner}"
+        if self.unreachable_balancers and self.impact.grade is not SafetyGrade.UNSAFE:
+            return f"leaves out {join_names(self.unreachable_balancers)}, which may still serve clients"
+        if self.unread_checks and self.impact.grade is SafetyGrade.SAFE:
+            return f"was made without reading the {join_names(check.name for check in self.unread_checks)}"
+        return f"is {self.impact.grade}: {self.impact.summary}"
+
+    @property
+    def cli_confirm_option(self) -> str:
+        """The option of the command line that confirms it."""
+        return "--yes" if self.text_to_type is None else f"--confirm {shlex.quote(self.text_to_type)}"
+
+    def overrules_other_hold_than(self, confirmed: "Plan") -> bool:
+        """Whether it ends the hold of an operator whom the confirmed plan did not name."""
+        return self.overridden_hold_owner not in ("", confirmed.overridden_hold_owner)
+
+    def has_state_of(self, fresh: "Plan") -> bool:
+        """Whether `fresh` was made from the same state: the first reading of a value is no change.
+
+        For the drain of a server that is not healthy, the checks of the load balancers are no change either. They
+        follow its health some seconds later, which is just when an operator confirms the drain.
+        """
+        before = dict(self.state_fingerprint)
+        after = dict(fresh.state_fingerprint)
+        if self.effect in (Effect.DRAIN, Effect.MAINT) and before.get(f"{self.target} health") != Health.UP:
+            before = _omit_check_results(before)
+            after = _omit_check_results(after)
+        return before.keys() == after.keys() and all(before[key] in (after[key], *UNREAD_VALUES) for key in before)
+
+    def is_repeated_by(self, fresh: "Plan") -> bool:
+        """Whether `fresh` has the same state and the same steps."""
+        return self.has_state_of(fresh) and self.hash == replace(fresh, state_fingerprint=self.state_fingerprint).hash
+
+    def describe_difference(self, other: "Plan") -> str:
+        """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
+        before = dict(self.state_fingerprint)
+        after = dict(other.state_fingerprint)
+        changes = [
+            _describe_state_change(key, before.get(key), after.get(key))
+            for key in sorted(before.keys() | after.keys())
+            if before.get(key) != after.get(key)
+        ]
+        return "; ".join(changes or _diff_steps(self.steps, other.steps)) or "the parameters of the plan have changed"
+
+
+def _omit_check_results(state: Mapping[str, str]) -> dict[str, str]:
+    """`ready, check up` becomes `ready`."""
+    return {key: value.partition(", check ")[0] for key, value in state.items()}
+
+
+def _describe_state_change(key: str, before: str | None, after: str | None) -> str:
+    """The stored values must stay as they are, also those that are not meant for people."""
+    if before in UNREAD_VALUES:
+        return f"{key} was read for the first time"
+    if after in UNREAD_VALUES:
+        return f"{key} can no longer be read"
+    if STORED_OBJECT_PATTERN.match(before or after or ""):
+        return f"{key} has changed"
+    if before is None:
+        return f"{key.removesuffix(' health')} is now {after}"
+    if after is None:
+        return f"{key.removesuffix(' health')} is no longer {before}"
+    return f"{key} was {before}, is {after}"
+
+
+def _diff_steps(before: Sequence[Step], after: Sequence[Step]) -> Iterator[str]:
+    names = [step.description for step in before], [step.description for step in after]
+    for change, first, last, start, end in SequenceMatcher(None, *names, autojunk=False).get_opcodes():
+        if change == "equal":
+            for number, (old, new) in enumerate(zip(before[first:last], after[start:end], strict=True), start + 1):
+                yield from (f"step {number} ({new.description}): {changed}" for changed in _diff_step(old, new))
+            continue
+        yield from (f"step {index + 1} was removed: {before[index].description}" for index in range(first, last))
+        yield from (f"step {index + 1} is new: {after[index].description}" for index in range(start, end))
+
+
+def _diff_step(before: Step, after: Step) -> Iterator[str]:
+    old = before.command.splitlines()
+    new = after.command.splitlines()
+    if old != new:
+        removed = [line for line in old if line not in new]
+        added = [line for line in new if line not in old]
+        if not removed and not added:  # only their order differs
+            removed = old
+            added = new
+        yield f"command was {', '.join(removed) or 'absent'}, is {', '.join(added) or 'absent'}"
+    if before.proof.description != after.proof.description:
+        yield f"proof was {before.proof.description}, is {after.proof.description}"
+    if before.timeout_s != after.timeout_s:
+        yield f"timeout was {before.timeout_s:g} s, is {after.timeout_s:g} s"
+
+
+def describe_blocking_checks(checks: Iterable[Check]) -> str:
+    return "; ".join(check.describe() for check in checks)
+
+
+def _list_values(part: object) -> Any:
+    """The tags and compared values in a part of a plan, without the names of classes and fields."""
+    if isinstance(part, Immutable):
+        part = (part.__struct_config__.tag, *(getattr(part, name) for name in list_compared_fields(type(part))))
+    return [_list_values(item) for item in part] if isinstance(part, tuple) else part
+
+
+def _hash_json(value: object) -> str:
+    return hashlib.sha256(rfc8785.dumps(value)).hexdigest()[:16]  # type: ignore[arg-type]

@@ -1,0 +1,103 @@
+"""Tells the requests of this console's probes from those of clients; the load balancers count both."""
+
+from collections import Counter, defaultdict, deque
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from console.cluster.availability.meter import MAX_WINDOW_S, MIN_INTERVAL_S
+from console.cluster.snapshot import Traffic
+
+OUTCOMES = ("served", "redirected", "refused", "failed", "abandoned")
+MAX_ROUND_AGE_S = 6.0
+"""Requests that began this long before an interval are not in it: something else has answered them."""
+MAX_PENDING_ROUNDS = 200
+INTERVALS_TO_KEEP = round(MAX_WINDOW_S / MIN_INTERVAL_S)
+
+
+class _Round(NamedTuple):
+    start_s: float
+    balancer: str
+    """Empty if any load balancer may count it."""
+    unmatched: dict[str, int]
+    """By outcome, its requests that have not been found in the counters yet."""
+
+
+class _Interval(NamedTuple):
+    counted: Traffic
+    own: dict[str, int]
+
+
+class OwnRequestTracker:
+    """Matches each request of a probe with one counted request that had the same outcome."""
+
+    def __init__(self) -> None:
+        self._rounds: deque[_Round] = deque(maxlen=MAX_PENDING_ROUNDS)
+        self._intervals: defaultdict[str, deque[_Interval]] = defaultdict(lambda: deque(maxlen=INTERVALS_TO_KEEP))
+
+    def add_round(self, balancer: str, outcomes: Traffic, start_s: float) -> None:
+        counts = {name: count for name in OUTCOMES if (count := getattr(outcomes, name))}
+        self._rounds.append(_Round(start_s, balancer, counts))
+
+    def match(self, balancer: str, counted: Traffic, at_s: float) -> Traffic:
+        """The part of the probes in the interval that has just ended.
+
+        The rest of a round waits for the next intervals, because probes and counters are read at different times.
+        """
+        own: dict[str, int] = {}
+        for start_s, target, unmatched in self._rounds:
+            if target in ("", balancer) and start_s >= at_s - counted.window_s - MAX_ROUND_AGE_S:
+                for name, count in unmatched.items():
+                    matched = min(count, getattr(counted, name) - own.get(name, 0))
+                    own[name] = own.get(name, 0) + matched
+                    unmatched[name] -= matched
+        pending = [r for r in self._rounds if any(r.unmatched.values()) and at_s - r.start_s < MAX_WINDOW_S]
+        self._rounds = deque(pending, maxlen=MAX_PENDING_ROUNDS)
+        self._intervals[balancer].appendleft(_Interval(counted, own))
+        return _make_traffic(own)
+
+    def measure_shares(self, balancer: str, period_s: float) -> dict[str, float]:
+        """By outcome, the share of the probes in what a load balancer has counted in the last seconds."""
+        own = Counter[str]()
+        counted = []
+        for interval in self._intervals[balancer]:
+            own.update(interval.own)
+            counted.append(interval.counted)
+            period_s -= interval.counted.window_s
+            if round(period_s, 3) <= 0:
+                break
+        return {name: count / sum(getattr(part, name) for part in counted) for name, count in own.items() if count}
+
+
+def estimate_own_requests(traffic: Traffic, shares: dict[str, float]) -> Traffic:
+    """A probe does not know which backend has answered, so each gets the same shares."""
+    return _make_traffic({name: round(share * getattr(traffic, name)) for name, share in shares.items()})
+
+
+def compute_client_rates(traffic: Traffic, shares: dict[str, float]) -> tuple[float, float]:
+    """Answers and errors per second, without those for the probes."""
+    own_answers = sum(share * getattr(traffic, name) for name, share in shares.items() if name != "abandoned")
+    errors = traffic.failed * (1 - shares.get("failed", 0.0))
+    return (traffic.answered - own_answers) / traffic.window_s, errors / traffic.window_s
+
+
+def subtract_own_requests(traffic: Traffic, own: Traffic) -> Traffic:
+    """What clients got; the times stay those of all requests."""
+    succeeded = max(0, traffic.succeeded - own.succeeded)
+    failed = max(0, traffic.failed - own.failed)
+    return replace(
+        traffic,
+        succeeded=succeeded,
+        failed=failed,
+        broken=min(traffic.broken, failed),
+        redirected=max(0, traffic.redirected - own.redirected),
+        refused=max(0, traffic.refused - own.refused),
+        delayed=min(traffic.delayed, succeeded) if own.succeeded else traffic.delayed,
+        abandoned=max(0, traffic.abandoned - own.abandoned),
+    )
+
+
+def _make_traffic(counts: dict[str, int]) -> Traffic:
+    served, redirected, refused, failed, abandoned = (counts.get(name, 0) for name in OUTCOMES)
+    succeeded = served + redirected + refused
+    return Traffic(succeeded=succeeded, redirected=redirected, refused=refused, failed=failed, abandoned=abandoned)

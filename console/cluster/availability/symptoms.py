@@ -1,0 +1,322 @@
+"""Decides which server, backend or frontend has a symptom: errors, retries, waiting or refusals.
+
+Invariant: what a healthy site also has is no symptom, such as a scanner, a few long polls or expired sessions. These
+add to the successes, whereas a fault takes their place. comparison.py has the thresholds.
+
+1. A bad outcome must be frequent, and must last for several intervals or come in a large burst.
+2. The errors of a backend need no more than that. Those of a frontend may all be for a scanner, so they need rule 3.
+3. Waiting and refusals of a backend or frontend count only if successes are missing, compared with its own past.
+4. A server has a symptom only if it has that outcome far more often than its peers. Without healthy peers, its errors
+   count, and its other outcomes count if the backend has a symptom too.
+5. If a backend waits while its healthy servers answer quickly, only the other servers have the symptom. That
+   includes a drained one, whose late answers still arrive.
+6. Errors that have ended return only with a new error.
+7. A few errors among successes can fall on one server by chance, so they are compared over all their time.
+8. A fault of all servers shows first on the busiest one, which is not named while its peers have begun to fail too.
+9. Clients that repeat a pattern can send all their usual 4xx requests to one server. That adds no refusals.
+10. The errors of a backend end with those of its servers. Otherwise they would outlive their cause, and seem shared.
+
+Example: a backend has served 60 requests in each window. If it now serves 60 and answers 60 more with 404, a scanner
+has arrived, and there is no symptom. If it serves 20 and answers 40 with 429, it has refusals by rule 3.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import takewhile
+
+from console.cluster.availability.comparison import (
+    FAILURE_THRESHOLDS,
+    MIN_SYMPTOM_COUNT,
+    OUTLIER_FACTOR,
+    has_displaced_successes,
+    has_lost_successes,
+    has_too_many_failures,
+    list_symptoms,
+)
+from console.cluster.availability.meter import (
+    MIN_DELAY_MS,
+    MIN_HARMFUL_WAIT_S,
+    MIN_REQUESTS_PER_WINDOW,
+    RATE_WINDOW_S,
+    TrafficMeter,
+    is_out_by_check,
+)
+from console.cluster.availability.scattered_errors import MIN_FAILURES, ScatteredErrorDetector
+from console.cluster.snapshot import Admin, PoolMember, Route, Symptom, Traffic
+from console.cluster.snapshot.outcomes import add_up, join_periods
+
+MIN_LASTING_INTERVALS = 3
+MAX_BURST_SIZE = 20
+"""Fewer bad outcomes than this are a fault only if they are seen in several intervals."""
+MIN_DELAY_DURATION_S = 4.0
+MIN_PEER_REQUESTS = 3
+MIN_RECOVERY_S = 1.5
+"""Two intervals."""
+CRITICAL_LOSS_SHARE = 1 / 3
+WARNING_LOSS_SHARE = 0.1
+"""Of the successes of the past."""
+MAX_BACKGROUND_REFUSALS_PER_S = 5.0
+"""Open tabs with expired sessions cause so many 4xx answers, also after all visitors have left."""
+MIN_UNSERVED_DURATION_S = 15.0
+MAX_USUAL_RISE = 1.4
+MAX_CHANCE = 1e-5
+ERROR_SYMPTOMS = (Symptom.ERRORS, Symptom.RETRIES)
+NO_TRAFFIC = Traffic()
+
+
+def judge_route(meter: TrafficMeter, *, is_frontend: bool, backend_refusals: int) -> Symptom | None:
+    """The symptom of a backend or frontend, by rules 1 to 3.
+
+    `backend_refusals`: the recent 4xx answers of all backends; a frontend has sent any others itself.
+    """
+    recent = meter.recent
+    past = meter.past
+    is_failing = has_too_many_failures(recent) and _is_lasting(meter, Symptom.ERRORS)
+    if is_failing and not (is_frontend and meter.has_served):
+        return Symptom.ERRORS
+    if _keeps_clients_waiting(meter):
+        return Symptom.WAITING
+    unserved_count = recent.answered - recent.served
+    # Late readings leave fewer intervals in the window. That is too little to begin a fault, but does not end one.
+    is_too_early = len(meter.intervals) < MIN_LASTING_INTERVALS and meter.symptom is not Symptom.ERRORS
+    if unserved_count < MIN_REQUESTS_PER_WINDOW or is_too_early:
+        return None
+    if meter.symptom is not Symptom.ERRORS and _may_be_background_refusals(recent, backend_refusals):
+        return Symptom.REFUSALS if _have_successes_ended(meter) else None
+    if not recent.served and has_displaced_successes(recent, past, CRITICAL_LOSS_SHARE):
+        return Symptom.ERRORS if is_failing or meter.is_past_observed else Symptom.REFUSALS
+    is_refusing = recent.failed + recent.refused >= MIN_REQUESTS_PER_WINDOW  # some more redirects are no fault
+    return Symptom.REFUSALS if is_refusing and has_displaced_successes(recent, past, WARNING_LOSS_SHARE) else None
+
+
+def _keeps_clients_waiting(meter: TrafficMeter) -> bool:
+    """Whether the delay of a backend or frontend is long, lasts, and has cost successes."""
+    is_long = meter.recent.longest_wait_s >= MIN_HARMFUL_WAIT_S
+    has_late_answers = meter.delayed_intervals > 1 and meter.delay.delayed >= MIN_REQUESTS_PER_WINDOW
+    is_delayed = has_late_answers or _is_delayed(meter, min_intervals=2)
+    return is_long and is_delayed and (_has_delay_displaced_successes(meter) or _do_all_give_up(meter.recent))
+
+
+def _may_be_background_refusals(recent: Traffic, backend_refusals: int) -> bool:
+    """The application itself refuses a few requests, which is its normal answer to a client that is logged out."""
+    is_from_servers = 2 * min(backend_refusals, recent.refused) > recent.answered - recent.served
+    return is_from_servers and recent.refused < MAX_BACKGROUND_REFUSALS_PER_S * recent.window_s
+
+
+def _have_successes_ended(meter: TrafficMeter) -> bool:
+    """Since the refusals have taken their place, no visitor and no probe has been served."""
+    is_lasting = meter.unserved.window_s >= MIN_UNSERVED_DURATION_S
+    return is_lasting and has_displaced_successes(meter.unserved, meter.past_before_refusals, CRITICAL_LOSS_SHARE)
+
+
+def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: Symptom | None) -> Symptom | None:
+    """Set the symptom of each server; return that of the backend, unless a slow outlier explains it."""
+    suspicions = {meter: next(_list_suspicions(entry, meter, backend), None) for entry, meter in servers}
+    serving = [meter for entry, meter in servers if entry.serving and not entry.backup]
+    window_s = max((meter.recent.window_s for meter, symptom in suspicions.items() if symptom), default=0.0)
+    unsuspected = [meter for meter in serving if window_s and not suspicions[meter]]
+    peers = add_up([meter.sum_last(window_s) for meter in unsuspected])
+    is_spreading = backend is not None and _is_spreading(backend, unsuspected)
+    for entry, meter in servers:
+        symptom = None if is_spreading and not meter.symptom else suspicions[meter]
+        if symptom is Symptom.REFUSALS and not meter.symptom and _have_refusals_only_moved(meter, serving):
+            symptom = None
+        if not _does_stall_continue(entry, meter, symptom, peers):
+            set_symptom(meter, symptom if symptom and _is_confirmed(meter, symptom, peers, backend) else None)
+    if backend is not Symptom.WAITING:
+        return backend
+    are_peers_quick = 2 * peers.served_in_time > peers.attempts and (peers.response_ms or 0.0) < MIN_DELAY_MS
+    do_peers_work = are_peers_quick and peers.attempts >= MIN_PEER_REQUESTS and not is_spreading
+    culprits = (meter for entry, meter in servers if entry.admin is not Admin.READY or meter in serving)
+    if do_peers_work and any(meter.symptom for meter in culprits):
+        return None
+    for meter in (meter for entry, meter in servers if entry.serving and entry.sessions):
+        meter.symptom = meter.symptom or backend
+    return backend
+
+
+def _have_refusals_only_moved(suspect: TrafficMeter, serving: Sequence[TrafficMeter]) -> bool:
+    """Rule 9: whether all servers together refuse no larger share than before, when its peers had a part of them."""
+    now = add_up([meter.recent for meter in serving])
+    before = add_up([meter.past for meter in serving])
+    had_peers_refusals = before.refused - suspect.past.refused >= MIN_SYMPTOM_COUNT
+    return had_peers_refusals and now.refused * before.answered <= MAX_USUAL_RISE * before.refused * now.answered
+
+
+def _is_spreading(symptom: Symptom, peers: Sequence[TrafficMeter]) -> bool:
+    """Rule 8: whether they have had this outcome since any of them last served a request."""
+    intervals = map(add_up, zip(*(reversed(meter.intervals) for meter in peers), strict=False))
+    return any(part.count(symptom) for part in takewhile(lambda part: not part.served_in_time, intervals))
+
+
+def judge_recovery(
+    backend: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]], *, has_repaired_server: bool
+) -> None:
+    """Rule 10. `has_repaired_server`: one has just returned to service, so its own errors are forgotten."""
+    if backend.symptom is not Symptom.ERRORS or backend.latest.failed:
+        return
+    failed = [meter for _, meter in servers if meter.recent.failed]
+    if (failed or has_repaired_server) and all(map(is_recovering, failed)):
+        backend.has_recovered = True
+
+
+def judge_scattered_errors(
+    detector: ScatteredErrorDetector, backend: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]]
+) -> None:
+    """Rule 7: correct the symptoms that the short window has given to a backend and its servers."""
+    if not (detector.is_fault or backend.scattered_for_s or any(meter.symptom for _, meter in servers)):
+        return
+    period_s = detector.period_s
+    outcomes = {meter: meter.sum_beyond_window(period_s) for _, meter in servers if period_s}
+    total = add_up(list(outcomes.values()))
+    outliers = {meter for meter, own in outcomes.items() if _has_more_errors(own, total - own)}
+    has_outlier_left = any(meter in outliers and not entry.serving for entry, meter in servers)
+    if has_outlier_left or any(_fails_all_the_time(meter, total - own) for meter, own in outcomes.items()):
+        detector.forget()
+        outcomes = {}
+    for meter in outcomes.keys() - outliers:
+        are_few = meter.recent.failed <= outcomes[meter].failed and meter.recent.failed < MIN_FAILURES
+        if meter.symptom is Symptom.ERRORS and meter.recent.succeeded and are_few:
+            meter.symptom = None
+    is_fault = detector.is_fault and backend.symptom in (None, Symptom.ERRORS)
+    for meter in (backend, *(meter for _, meter in servers)):
+        meter.scattered_for_s = period_s if is_fault and meter.symptom in (None, Symptom.ERRORS) else 0.0
+        if meter.scattered_for_s and (meter is backend or meter in outliers):
+            meter.symptom = Symptom.ERRORS
+            meter.has_recovered = False
+
+
+def _has_more_errors(own: Traffic, peers: Traffic) -> bool:
+    """Small numbers differ much by chance, so the peers get one more error, and the usual factor is doubled."""
+    expected = (peers.failed + 1) * own.answered / max(1, peers.answered)
+    return own.failed >= MIN_SYMPTOM_COUNT and (not peers.failed or own.failed >= 2 * OUTLIER_FACTOR * expected)
+
+
+def _fails_all_the_time(meter: TrafficMeter, peers: Traffic) -> bool:
+    """Whether it has failed so many requests in a row that the errors which it shares do not explain that."""
+    in_a_row = sum(part.failed for part in takewhile(lambda part: not part.served, reversed(meter.intervals)))
+    is_unlikely = in_a_row >= MIN_SYMPTOM_COUNT and peers.failure_ratio**in_a_row <= MAX_CHANCE
+    return meter.symptom is Symptom.ERRORS and (is_unlikely if peers.failed > 1 else in_a_row >= 2)
+
+
+def _does_stall_continue(entry: PoolMember, meter: TrafficMeter, suspicion: Symptom | None, peers: Traffic) -> bool:
+    """Whether a stalled server keeps its symptom although it can no longer be compared with its peers.
+
+    Its requests still wait after its health check has taken it out, or after its peers have stalled too.
+    """
+    if meter.symptom is not Symptom.WAITING or not meter.count_waiting():
+        return False
+    do_peers_answer = peers.attempts >= MIN_PEER_REQUESTS and not peers.count(Symptom.WAITING)
+    return is_out_by_check(entry) or (suspicion is Symptom.WAITING and not do_peers_answer)
+
+
+def _is_confirmed(meter: TrafficMeter, symptom: Symptom, peers: Traffic, backend: Symptom | None) -> bool:
+    """Rule 4: it differs from its peers; without peers to compare with, its backend has a fault too."""
+    if peers.attempts < MIN_PEER_REQUESTS:
+        return bool(backend) or symptom is Symptom.ERRORS
+    if symptom is Symptom.ERRORS and not meter.recent.succeeded and not peers.failed:
+        return True
+    return symptom in list_symptoms(max(meter.recent, meter.delay, key=lambda part: part.count(symptom)), peers)
+
+
+def _list_suspicions(entry: PoolMember, meter: TrafficMeter, backend: Symptom | None) -> Iterator[Symptom]:
+    """The symptoms that a server may have, judged without its peers; the worst comes first.
+
+    Sticky sessions give each server another mix of requests, so its waiting and refusals must then cost successes.
+    """
+    recent = meter.recent
+    if recent.attempts == recent.served_in_time and not meter.delayed_intervals:
+        return
+    frequent = list(list_symptoms(recent, NO_TRAFFIC))
+    yield from (s for s in (Symptom.ERRORS, Symptom.RETRIES) if s in frequent and _is_lasting(meter, s))
+    if backend is Symptom.ERRORS and recent.failed and not recent.succeeded:  # too few requests to be judged alone
+        yield Symptom.ERRORS
+    if _is_delayed(meter, min_intervals=4) and (not entry.sticky or _has_delay_displaced_successes(meter)):
+        yield Symptom.WAITING
+    for symptom in (s for s in (Symptom.WAITING, Symptom.REFUSALS) if s in frequent and _is_lasting(meter, s)):
+        is_complete = symptom is Symptom.REFUSALS and not recent.served and not entry.sticky
+        count = recent.unanswered_requests if symptom is Symptom.WAITING else recent.refused
+        is_displaced = has_displaced_successes(recent, meter.past, CRITICAL_LOSS_SHARE)
+        if count >= MIN_REQUESTS_PER_WINDOW and (is_complete or is_displaced):
+            yield symptom
+
+
+def refuses_everybody(part: PoolMember | Route, recent: Traffic) -> bool:
+    """For a server with the symptom: it gets the same clients as its peers, so its refusals cannot be intended."""
+    return isinstance(part, PoolMember) and part.serving and not (part.sticky or recent.served)
+
+
+def _is_lasting(meter: TrafficMeter, symptom: Symptom) -> bool:
+    """Rule 1: the outcome is seen in several intervals, in a large burst, or while there is a symptom already.
+
+    So nine junk requests in one second are no fault.
+    """
+    intervals = sum(interval.count(symptom) > 0 for interval in meter.list_intervals(MIN_LASTING_INTERVALS))
+    return intervals >= MIN_LASTING_INTERVALS or meter.recent.count(symptom) >= MAX_BURST_SIZE or bool(meter.symptom)
+
+
+def _is_delayed(meter: TrafficMeter, min_intervals: int) -> bool:
+    """Whether many requests have waited in several intervals, and far longer than is usual here.
+
+    One interval is not enough, because the slow requests of one page begin together.
+    """
+    needed_s = max(MIN_DELAY_DURATION_S, 0.0 if meter.delay.delayed else OUTLIER_FACTOR * meter.usual_ms / 1000)
+    is_lasting = meter.delayed_intervals >= min_intervals and meter.delay.window_s >= needed_s
+    return is_lasting and Symptom.WAITING in list_symptoms(meter.delay, NO_TRAFFIC)
+
+
+def _has_delay_displaced_successes(meter: TrafficMeter) -> bool:
+    """Whether successes are missing during the delay, and waiting requests explain that.
+
+    MIN_REQUESTS_PER_WINDOW waiting requests explain any loss, because clients that wait may send nothing more.
+    """
+    compare = has_lost_successes if meter.count_waiting() >= MIN_REQUESTS_PER_WINDOW else has_displaced_successes
+    return compare(meter.delay, meter.past, CRITICAL_LOSS_SHARE)
+
+
+def _do_all_give_up(traffic: Traffic) -> bool:
+    """Whether nothing is served and many clients cancel. This needs no past, which `status` and `check` may lack."""
+    return not traffic.served and min(traffic.abandoned, traffic.unanswered_requests) >= MIN_REQUESTS_PER_WINDOW
+
+
+def is_recovering(meter: TrafficMeter) -> bool:
+    """Whether so many requests have been served since the last bad outcome that three more would have been expected."""
+    if meter.scattered_for_s:
+        return False
+    symptom = meter.symptom
+    if symptom is None or symptom is Symptom.WAITING:
+        is_quick = (meter.latest.response_ms or 0.0) < MIN_DELAY_MS
+        return symptom is not None and is_quick and meter.latest.served_in_time > meter.latest.count(symptom)
+    if meter.has_recovered and symptom in ERROR_SYMPTOMS:
+        return True
+    clean = takewhile(lambda interval: not _count_bad(interval, symptom), reversed(meter.intervals))
+    since = join_periods(list(clean))
+    before = meter.recent - since
+    is_unlikely = since.served * _count_bad(before, symptom) >= 3 * before.attempts > 0
+    return since.window_s >= MIN_RECOVERY_S and is_unlikely
+
+
+def set_symptom(meter: TrafficMeter, symptom: Symptom | None) -> None:
+    """Store it by rule 6: errors return only with a new one, and not because successes leave the window."""
+    had_errors = meter.symptom in ERROR_SYMPTOMS
+    if symptom in ERROR_SYMPTOMS and meter.has_recovered and not had_errors:
+        symptom = None
+    if had_errors and (meter.recent.failed or meter.recent.retried):
+        meter.has_recovered = is_recovering(meter) or (
+            symptom is None and 0 < meter.latest.served == meter.latest.attempts
+        )
+    meter.symptom = symptom
+
+
+def _count_bad(traffic: Traffic, symptom: Symptom) -> int:
+    """The load balancer's own errors are refusals, unless all requests get them."""
+    return traffic.count(symptom) + (traffic.failed if symptom is Symptom.REFUSALS else 0)
+
+
+def has_first_signs(meter: TrafficMeter) -> bool:
+    """Whether the next readings may show a fault."""
+    recent = meter.recent
+    is_young = recent.window_s < RATE_WINDOW_S
+    is_waiting = meter.is_delayed_now and (is_young or meter.count_waiting() > 1)
+    is_waiting |= is_young and (recent.response_ms or 0.0) >= 1000 * MIN_HARMFUL_WAIT_S
+    is_unserved = 2 * meter.latest.served < meter.latest.attempts and (is_young or meter.past.served > 0)
+    return is_waiting or is_unserved or recent.failure_ratio >= FAILURE_THRESHOLDS[1][1]

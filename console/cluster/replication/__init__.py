@@ -1,0 +1,1 @@
+"""What the members can do: reach each other, elect a Primary, acknowledge writes and catch up."""

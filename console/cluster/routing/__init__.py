@@ -1,0 +1,1 @@
+"""Where clients go: to which load balancer, and from there to which servers."""
