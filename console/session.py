@@ -35,6 +35,7 @@ from console.change.planning.data_wait import FreshDataWaiter, PlanFactory
 from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
+from console.change.planning.stored_plan_update import adapt_stored_plan
 from console.change.repair.advisor import RepairAdvisor
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
 from console.change.reports.lasting_changes import read_lasting_changes
@@ -453,7 +454,7 @@ class Session(Monitor):
         """The stored plan of an interrupted run. Raises PlanError or JournalError."""
         cluster = self._make_live_cluster()
         plan = interrupted.load_stored_plan(interrupted.find_interrupted_run(cluster.journal, run), cluster)
-        return interrupted.adapt_stored_plan(plan, self.snapshot, self.plugins)
+        return adapt_stored_plan(plan, self.snapshot, self.plugins)
 
     async def reconcile(self, run: str) -> tuple[StepObservation, ...]:
         """Check which steps of an interrupted run are in effect, and record it. Raises PlanError or JournalError."""
@@ -477,7 +478,7 @@ class Session(Monitor):
 
     def _plan_recovery(self, state: RunState, plan: Plan, *, roll_back: bool) -> Plan:
         snapshot = self.snapshot
-        plan = interrupted.adapt_stored_plan(plan, snapshot, self.plugins)
+        plan = adapt_stored_plan(plan, snapshot, self.plugins)
         observations = observe_steps(plan, state.highest_started_step, snapshot, inf)
         planner = self._adapt_to_run(partial(self.plan_on_snapshot, own_run=state.run_id))
         return judge_recovery(state, plan, observations, snapshot, planner, self.plugins, roll_back=roll_back).plan

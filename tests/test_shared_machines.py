@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from console.change.actions.pools.operations import BackendServer
-from console.change.actions.pools.proofs import HasAdminState
+from console.change.operations.pools.operations import BackendServer
+from console.change.operations.pools.proofs import HasAdminState
 from console.change.planning.registry import find_action
 from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin

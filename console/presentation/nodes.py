@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from console.change.actions.nodes.proofs import format_size
+from console.change.operations.nodes.proofs import format_size
 from console.cluster.findings.sync_progress import describe_sync
 from console.cluster.installations import list_differences, list_servers_reporting_item
 from console.cluster.replication.oplog import get_full_oplog_window_s

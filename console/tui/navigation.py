@@ -9,8 +9,8 @@ from typing import Any
 from textual.screen import Screen
 
 from console.change.actions.members.promote import resolve_promote_alias
-from console.change.actions.nodes.service import is_down
 from console.change.engine.run import Run
+from console.change.operations.nodes.node_state import is_down
 from console.change.planning.registry import find_action
 from console.change.replacement.machines import Replacement, define_replacement, require_machine
 from console.change.runbook import Runbook

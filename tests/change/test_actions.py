@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.nodes.operations import StartOrStopService
+from console.change.operations.nodes.operations import StartOrStopService
 from console.change.planning.planner import find_reversal, make_plan
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import ACTIONS, find_action

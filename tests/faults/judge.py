@@ -5,8 +5,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from console.change.actions.pools.servers import to_backend_server
 from console.change.journal import Record
+from console.change.operations.pools.operations import to_backend_server
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Snapshot

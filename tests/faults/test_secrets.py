@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from console.change.actions.pools.operations import SetAdminState
 from console.change.engine.run import Confirmation
+from console.change.operations.pools.operations import SetAdminState
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cluster.snapshot import Health
 from console.cluster.views import HealthView

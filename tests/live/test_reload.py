@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import httpx
 import pytest
 
-from console.change.actions.balancers.operations import RestorePools
+from console.change.operations.balancers.operations import RestorePools
 from console.cluster.snapshot import Admin
 from console.contract.behaviour import poll_until
 from console.instances.plugin_instances import PluginInstances

@@ -21,13 +21,15 @@ SOURCES = (
     "console/change/actions/pools/checks.py",
     "console/change/actions/nodes/*checks.py",
     "console/change/actions/sizes/checks.py",
-    "console/change/actions/members/stop_checks.py",
     "console/change/actions/members/candidate.py",
     "console/change/actions/members/configuration.py",
     "console/change/actions/members/force_reconfigure.py",
     "console/change/actions/members/remove_member.py",
     "console/change/actions/members/set_priority.py",
     "console/change/actions/members/step_down*.py",
+    "console/change/operations/members/member_state.py",
+    "console/change/operations/members/stop_checks.py",
+    "console/change/operations/nodes/host_checks.py",
     "console/cluster/fault_tolerance/*.py",
 )
 TESTS = ("tests/change", "tests/cluster", "tests/reference_rules", "tests/test_shared_machines.py")

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.pools import session_wait
 from console.change.engine.run import Confirmation, Run
+from console.change.operations.pools import session_wait
 from console.cluster.snapshot import Admin, Health
 from console.contract.behaviour import poll_until
 from console.ports.plugins import Context

@@ -4,8 +4,8 @@ from functools import reduce
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.operations import ReloadBalancer, RestorePools, StartOrStopFailoverService
-from console.change.actions.nodes.operations import Resize, StartOrStopService
+from console.change.operations.balancers.operations import ReloadBalancer, RestorePools, StartOrStopFailoverService
+from console.change.operations.nodes.operations import Resize, StartOrStopService
 from console.change.values.operation import Operation, Wait
 from console.change.values.plan import Plan
 from console.change.values.proof import Proof

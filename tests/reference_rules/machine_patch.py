@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.operations import RestorePools, StartOrStopFailoverService
-from console.change.actions.nodes.operations import StartOrStopService
+from console.change.operations.balancers.operations import RestorePools, StartOrStopFailoverService
+from console.change.operations.nodes.operations import StartOrStopService
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import list_tasks
 from console.change.runbook.library import BY_MACHINE_DIR

@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.operations import (
+from console.change.operations.maintenance.operations import (
     DeleteOldData,
     EndOperation,
     MoveDataFilesAside,
@@ -16,9 +16,9 @@ from console.change.actions.maintenance.operations import (
     SaveOplogRetention,
     SetCompatibilityVersion,
 )
-from console.change.actions.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
-from console.change.actions.nodes.operations import Resize, StartOrStopService
-from console.change.actions.pools.operations import (
+from console.change.operations.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
+from console.change.operations.nodes.operations import Resize, StartOrStopService
+from console.change.operations.pools.operations import (
     AddServers,
     BackendServer,
     DeleteServers,
@@ -26,7 +26,7 @@ from console.change.actions.pools.operations import (
     SetAdminState,
     SetWeights,
 )
-from console.change.actions.sizes.operations import GrowStorageLayer, SaveCacheSize, SetCacheSize
+from console.change.operations.sizes.operations import GrowStorageLayer, SaveCacheSize, SetCacheSize
 from console.change.values.operation import Wait
 from console.cluster.views import MemberConfig
 from plugins.memory.member_files import DEFAULT_DISK

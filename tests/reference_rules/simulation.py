@@ -4,11 +4,11 @@ from functools import lru_cache
 
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.data_proofs import MemberResynced
-from console.change.actions.members.configuration_proofs import MemberSynced
-from console.change.actions.members.operations import ForceReconfigure, StepDown
-from console.change.actions.pools.proofs import ServesTraffic
-from console.change.actions.pools.session_wait import NoSessions
+from console.change.operations.maintenance.data_proofs import MemberResynced
+from console.change.operations.members.configuration_proofs import MemberSynced
+from console.change.operations.members.operations import ForceReconfigure, StepDown
+from console.change.operations.pools.proofs import ServesTraffic
+from console.change.operations.pools.session_wait import NoSessions
 from console.change.values.plan import Plan, Step
 from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.whatif import SafetyGrade

@@ -42,7 +42,7 @@ def test_a_repair_that_could_stop_an_unseen_majority_or_lose_data_is_refused(mem
 
 
 def test_a_guard_that_blocks_a_repair_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.change.actions.members.stop_checks.is_member_lost", lambda *_: False)
+    monkeypatch.setattr("console.change.operations.members.stop_checks.is_member_lost", lambda *_: False)
     check_repair(State(members=(FULL, LOOPING, LOOPING)), tally := Tally())
     assert "`restart` is refused" in tally.examples[DEAD_END]
 

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.nodes.operations import StartOrStopService
+from console.change.operations.nodes.operations import StartOrStopService
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from tests.reference_rules.pictures import picture

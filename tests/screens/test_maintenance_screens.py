@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.data_proofs import MemberResynced
 from console.change.engine.run import Confirmation
+from console.change.operations.maintenance.data_proofs import MemberResynced
 from console.change.values.events import Event, EventKind
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import MemberState, ServiceState, Snapshot, SyncProgress

@@ -1,1 +1,1 @@
-"""The actions, with their checks, operations and proofs. The other packages of `change` plan, run and record them."""
+"""The actions, with the checks and steps of their plans. The other packages of `change` plan, run and record them."""

@@ -14,12 +14,11 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from console.change.actions.balancers.detour import explain_missing_detour
-from console.change.actions.balancers.handover import check_rejoin
-from console.change.actions.balancers.operations import StartOrStopFailoverService
-from console.change.actions.balancers.proofs import FailoverServiceInState
 from console.change.engine.move_watch import MoveWatch
 from console.change.engine.state_keeper import StateKeeper
+from console.change.operations.balancers.failover import check_rejoin, explain_missing_detour
+from console.change.operations.balancers.operations import StartOrStopFailoverService
+from console.change.operations.balancers.proofs import FailoverServiceInState
 from console.change.values.evaluation import evaluate_checks
 from console.change.values.operation import Operation
 from console.change.values.plan import Step

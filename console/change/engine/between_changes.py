@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.lost_states import find_lost_states, make_restore_operation
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.holds import refresh_maintenance_holds
 from console.change.engine.live_cluster import LiveCluster
@@ -15,6 +14,7 @@ from console.change.engine.run import Confirmation, Run, RunRefused
 from console.change.engine.sender import OperationSender
 from console.change.engine.state_keeper import describe_restore
 from console.change.journal import JournalError
+from console.change.operations.pools.lost_states import find_lost_states, make_restore_operation
 from console.change.values.plan import Plan
 from console.cluster.routing.downtime import is_in_downtime, list_downtime_holds
 from console.ports.protocols import Refused, Unclear

@@ -13,13 +13,13 @@ that db4 is behind again, releases the lease by rule 3, and gives the vote later
 from collections.abc import Awaitable, Callable
 from math import inf
 
-from console.change.actions.members.other_members import adopt_other_members
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import refresh_maintenance_holds
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.proof_reader import ProofEvaluator
 from console.change.engine.run import Run
 from console.change.engine.wait_progress import WaitProgress
+from console.change.operations.members.other_members import adopt_other_members
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
 from console.change.values.proof import ProofResult

@@ -5,8 +5,6 @@ from contextlib import nullcontext
 from enum import Enum, auto
 from typing import Any
 
-from console.change.actions.maintenance.resync import suggest_after_failed_start
-from console.change.actions.nodes.operations import Resize
 from console.change.engine.client_meter import measure_clients
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import record_maintenance_holds, withdraw_holds
@@ -20,11 +18,14 @@ from console.change.engine.run import Run, RunRefused
 from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
 from console.change.journal import JournalError, events
+from console.change.operations.nodes.operations import Resize
 from console.change.planning.plan_storage import encode_plan
+from console.change.planning.registry import ACTIONS
 from console.change.sharing.content import PlanInput
 from console.change.sharing.sharing import RunTakenOver
 from console.change.values.events import join_sentences
 from console.change.values.plan import Plan, PlanError
+from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import ExtraReads
 from console.ports.secrets import describe_error
@@ -77,7 +78,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                         run.remaining_clients_note = note if outcome is Outcome.DONE else ""
                 elif runner.has_taken_detour:
                     message += await record_maintenance_holds(run, cluster, lock, rolled_back=False)
-                elif runner.failure and (advice := suggest_after_failed_start(cluster.poller.snapshot(), run.plan)):
+                elif runner.failure and (advice := _suggest_repair(cluster.poller.snapshot(), run.plan)):
                     message = join_sentences(message, advice)
     except (RunRefused, PlanError, RunTakenOver) as refusal:
         outcome = Outcome.REFUSED
@@ -104,6 +105,12 @@ async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: Cluste
     await save_new_node(run, cluster)
     await begin_priority_hold(run, cluster)
     return 1
+
+
+def _suggest_repair(snapshot: Snapshot, plan: Plan) -> str:
+    """The first advice that an action gives after this plan has failed; empty if there is none."""
+    suggestions = (action.suggest_after_failure(snapshot, plan) for action in ACTIONS)
+    return next(filter(None, suggestions), "")
 
 
 def _list_reads_for_proofs(plan: Plan) -> ExtraReads:

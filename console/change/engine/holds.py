@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.change.actions.members.elections import is_keep_away_requested
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.priority_holds import end_priority_hold, roll_back_priority_hold
 from console.change.engine.run import Run
 from console.change.journal import events
 from console.change.journal.record import format_user_at_host
+from console.change.operations.members.keep_away import is_keep_away_requested
 from console.change.planning.data_wait import MAX_WAIT_S, WAIT_INTERVAL_S
 from console.change.values.plan import Plan, PlannedHold
 from console.cluster.snapshot import Admin, Health, Hold

@@ -6,10 +6,6 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.returned_servers import keep_servers_in_service, restores_pools
-from console.change.actions.members.other_members import adopt_other_members
-from console.change.actions.nodes.checks import list_step_inspections
-from console.change.actions.pools.down_balancers import drop_down_balancers_from_plan
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.confirmation import check_recovery_confirmation
 from console.change.engine.holds import refresh_maintenance_holds
@@ -28,15 +24,18 @@ from console.change.engine.run import Run, RunRefused
 from console.change.journal import Journal, RunState, events, find_run
 from console.change.journal.past_changes import MAX_RECORDS
 from console.change.journal.record import format_user_at_host
+from console.change.operations.balancers.returned_servers import keep_servers_in_service, restores_pools
+from console.change.operations.members.other_members import adopt_other_members
+from console.change.operations.nodes.host_checks import list_step_inspections
 from console.change.planning.data_wait import MAX_HOST_WAIT_S, has_unread_balancer
 from console.change.planning.host_checks import list_host_inspections
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
+from console.change.planning.stored_plan_update import adapt_stored_plan
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import InstallationMachineQuestion, Question
-from console.instances.plugin_instances import PluginInstances
 from console.polling.polling import Poller
 from console.system.waiting import wait_until
 from console.values.outcome import Outcome
@@ -72,11 +71,6 @@ def load_stored_plan(state: RunState, cluster: LiveCluster) -> Plan:
         return plan
     returned = _list_returned_nodes(state, cluster.journal) | _list_nodes_returned_by_others(state, cluster)
     return keep_servers_in_service(plan, returned, cluster.poller.snapshot(), cluster.plugins)
-
-
-def adapt_stored_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
-    """The plan for the load balancers that are up now, and for the other members as they are now."""
-    return drop_down_balancers_from_plan(adopt_other_members(plan, snapshot, plugins), snapshot, plugins)
 
 
 def _list_returned_nodes(state: RunState, journal: Journal) -> set[str]:
@@ -182,12 +176,12 @@ async def prepare_recovery(run: Run, cluster: LiveCluster, lock: ClusterLock, *,
 def _check_skipped(run: Run, state: RunState, cluster: LiveCluster) -> bool:
     """Whether the run skips more load balancers than at first. Raises RunRefused unless exactly these are down now."""
     snapshot = cluster.poller.snapshot()
-    stored = adopt_other_members(load_stored_plan(state, cluster), snapshot, cluster.plugins)
-    current = drop_down_balancers_from_plan(stored, snapshot, cluster.plugins)
+    stored = load_stored_plan(state, cluster)
+    current = adapt_stored_plan(stored, snapshot, cluster.plugins)
     if current.hash != run.plan.hash:
         difference = run.plan.describe_difference(current)
         raise RunRefused(f"the cluster has changed since this plan was shown: {difference}. Read the plan again")
-    return current is not stored
+    return current.state_fingerprint != stored.state_fingerprint
 
 
 async def _report_steps(run: Run, observations: Sequence[StepObservation], first: int) -> None:

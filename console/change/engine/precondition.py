@@ -4,15 +4,15 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.change.actions.members.operations import Freeze
-from console.change.actions.members.other_members import describe_foreign_change
-from console.change.actions.nodes.checks import check_hosts, list_step_inspections
 from console.change.engine.confirmation import describe_unconfirmed_risk, describe_worsening
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.recovery_plan import list_rollback_steps
 from console.change.engine.run import Run
 from console.change.engine.service_guard import ServiceGuard
 from console.change.journal import events
+from console.change.operations.members.operations import Freeze
+from console.change.operations.members.other_members import describe_foreign_change
+from console.change.operations.nodes.host_checks import check_hosts, list_step_inspections
 from console.change.planning.judgement import has_impact_ahead, judge_operations
 from console.change.values.events import EventKind
 from console.change.values.plan import Check, Step, describe_blocking_checks

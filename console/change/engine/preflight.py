@@ -18,7 +18,6 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from console.change.actions.nodes.installation_checks import EFFECTS_THAT_ADD_TRAFFIC
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.confirmation import check_confirmation, describe_worsening
 from console.change.engine.holds import refresh_maintenance_holds
@@ -107,5 +106,5 @@ async def report_new_warnings(run: Run) -> None:
 
 async def _refresh_installations(plan: Plan, cluster: LiveCluster) -> None:
     """Before a server gets traffic, compare the files as they are now."""
-    if plan.effect in EFFECTS_THAT_ADD_TRAFFIC and plan.target in cluster.plugins.installation_readers:
+    if plan.effect.adds_traffic and plan.target in cluster.plugins.installation_readers:
         await cluster.poller.read_installations()

@@ -14,8 +14,8 @@ from collections import deque
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from console.change.actions.members import long_writes
 from console.change.engine.run import Run
+from console.change.operations.members import long_writes
 from console.change.values.events import join_sentences
 from console.change.values.plan import Step, make_wait_step
 from console.cluster.snapshot.open_writes import OpenWrites

@@ -7,12 +7,12 @@ interruption loses the original priority, and a change by another program ends t
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from console.change.actions.members.elections import is_keep_away_requested
-from console.change.actions.members.operations import Reconfigure
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.record import format_user_at_host
+from console.change.operations.members.keep_away import is_keep_away_requested
+from console.change.operations.members.operations import Reconfigure
 from console.change.values.plan import Plan
 from console.cluster.snapshot.cluster import PriorityHold
 from console.ports.capabilities import supports

@@ -2,8 +2,8 @@
 
 import time
 
-from console.change.actions.nodes.failed_start import ServiceExitDetector
 from console.change.engine.live_cluster import LiveCluster
+from console.change.operations.nodes.failed_start import ServiceExitDetector
 from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.polling.inspector import VERIFICATION_READ_INTERVAL_S

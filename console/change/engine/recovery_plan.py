@@ -4,10 +4,13 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
-from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
 from console.change.engine.reconcile import StepObservation, find_resume_step, find_rollback_blocker
 from console.change.journal import RunState, events
+from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
+from console.change.operations.pools.unreachable_balancers import (
+    find_unreachable_balancers,
+    warn_of_unreachable_balancer,
+)
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.judgement import Judgement, judge_operations
 from console.change.planning.planner import add_commands

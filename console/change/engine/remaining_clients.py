@@ -1,7 +1,7 @@
 """The clients that the change of a server has not reached; the result names them, because "done" suggests none."""
 
-from console.change.actions.pools.down_balancers import has_pool_operations, is_left_out_unread
-from console.change.actions.pools.traffic_notes import (
+from console.change.operations.pools.skipped_balancers import has_pool_operations, is_left_out_unread
+from console.change.operations.pools.traffic_notes import (
     describe_kept_connections,
     describe_reduced_share,
     find_returned_server,

@@ -1,10 +1,10 @@
 """The state files of the load balancers at the end of a change of a server."""
 
-from console.change.actions.pools.operations import RemoveSavedStates
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
+from console.change.operations.pools.operations import RemoveSavedStates
 from console.cluster.snapshot import Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 from console.ports.protocols import Refused, SavesStates

@@ -3,11 +3,11 @@
 import asyncio
 import time
 
-from console.change.actions.pools.ended_sessions import list_ended_sessions
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.journal import events
+from console.change.operations.pools.ended_sessions import list_ended_sessions
 from console.change.sharing.sharing import RunTakenOver
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation

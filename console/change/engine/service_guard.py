@@ -24,10 +24,10 @@ before it stops app2. The same errors right after the step-down of `restart db1`
 import time
 from math import inf
 
-from console.change.actions.nodes.service import is_down
 from console.change.engine.address_guard import AddressGuard
 from console.change.engine.responsibility import can_have_caused_failure
 from console.change.engine.run import Run
+from console.change.operations.nodes.node_state import is_down
 from console.change.planning.registry import find_action
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan, Step

@@ -5,19 +5,19 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
-from console.change.actions.pools.lost_states import (
-    ConfirmedStates,
-    find_lost_states,
-    has_lost_states,
-    make_restore_operation,
-)
-from console.change.actions.pools.operations import SetAdminState
-from console.change.actions.pools.proofs import name_server
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender, SendResult
 from console.change.journal import JournalError
+from console.change.operations.pools.lost_states import (
+    ConfirmedStates,
+    find_lost_states,
+    has_lost_states,
+    make_restore_operation,
+)
+from console.change.operations.pools.operations import SetAdminState
+from console.change.operations.pools.proofs import name_server
 from console.change.values.operation import Operation
 from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.text import join_names

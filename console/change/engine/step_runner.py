@@ -15,12 +15,6 @@ from typing import TypeGuard
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.handover import estimate_election_s
-from console.change.actions.balancers.operations import StartOrStopFailoverService
-from console.change.actions.members.long_writes import CUT_OFF
-from console.change.actions.nodes.failed_start import ServiceExitDetector, read_log_tail
-from console.change.actions.nodes.proofs import HasServiceState
-from console.change.actions.pools.servers import make_session_wait_step
 from console.change.engine.address_guard import AddressGuard
 from console.change.engine.client_proof import ClientProof, ClientResult
 from console.change.engine.cluster_lock import ClusterLock, LockLost
@@ -43,6 +37,12 @@ from console.change.engine.state_keeper import StateKeeper
 from console.change.engine.wait_progress import WaitProgress
 from console.change.engine.way_out import suggest_way_out
 from console.change.journal import events
+from console.change.operations.balancers.failover import estimate_election_s
+from console.change.operations.balancers.operations import StartOrStopFailoverService
+from console.change.operations.members.long_writes import CUT_OFF
+from console.change.operations.nodes.failed_start import ServiceExitDetector, read_log_tail
+from console.change.operations.nodes.proofs import HasServiceState
+from console.change.operations.pools.session_wait import make_session_wait_step
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.events import EventKind, join_sentences
 from console.change.values.operation import Operation

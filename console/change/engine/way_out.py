@@ -1,7 +1,7 @@
 """The step that ends the harm of a run which was not rolled back."""
 
-from console.change.actions.balancers.handover import can_hand_over_addresses
 from console.change.engine.responsibility import can_have_caused_failure
+from console.change.operations.balancers.failover import can_hand_over_addresses
 from console.change.planning.planner import find_reversal
 from console.change.values.plan import Plan
 from console.cluster.routing.virtual_addresses import find_failover_status

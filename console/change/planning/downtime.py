@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from console.change.actions.nodes.installation_checks import check_same_files
 from console.change.actions.pools.checks import check_capacity, check_health
-from console.change.actions.pools.down_balancers import find_skipped_balancers
+from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan, merge_checks

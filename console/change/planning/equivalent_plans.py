@@ -17,21 +17,21 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.checks import check_handover
 from console.change.actions.balancers.handover import assess_balancer_downtime
-from console.change.actions.balancers.operations import StartOrStopFailoverService
 from console.change.actions.maintenance.checks import assess_no_downtime_change
-from console.change.actions.maintenance.operations import ResizeOplog
 from console.change.actions.members.candidate import MAX_VOTERS
 from console.change.actions.members.configuration import check_reconfig, check_write_concern, warn_if_even_voters
-from console.change.actions.members.operations import Reconfigure, StepDown
-from console.change.actions.members.stop_checks import check_state_allows_stop
-from console.change.actions.nodes.operations import Resize, StartOrStopService
-from console.change.actions.nodes.service import can_redirect_traffic, find_node, is_down
+from console.change.actions.nodes.service import can_redirect_traffic, find_node
 from console.change.actions.pools.checks import check_health
-from console.change.actions.pools.operations import SetAdminState, SetWeights
-from console.change.actions.pools.proofs import find_pool_member
-from console.change.actions.pools.servers import to_backend_server
+from console.change.operations.balancers.checks import check_handover
+from console.change.operations.balancers.operations import StartOrStopFailoverService
+from console.change.operations.maintenance.operations import ResizeOplog
+from console.change.operations.members.operations import Reconfigure, StepDown
+from console.change.operations.members.stop_checks import check_state_allows_stop
+from console.change.operations.nodes.node_state import is_down
+from console.change.operations.nodes.operations import Resize, StartOrStopService
+from console.change.operations.pools.operations import SetAdminState, SetWeights, to_backend_server
+from console.change.operations.pools.proofs import find_pool_member
 from console.change.planning.data_wait import PlanFactory
 from console.change.values.action import ParameterValue, select_downtime_mark
 from console.change.values.operation import Operation

@@ -1,10 +1,10 @@
 """What a new plan asks of the hosts: the tests of its steps, and that its facts come from the right machine."""
 
-from console.change.actions.members.access_checks import check_database_access
 from console.change.actions.members.dependent_clients import list_client_questions
-from console.change.actions.members.long_writes import find_step_down
-from console.change.actions.nodes.checks import check_inspections, list_step_inspections
-from console.change.actions.nodes.shared_service import check_shared_services
+from console.change.operations.members.access_checks import check_database_access
+from console.change.operations.members.long_writes import find_step_down
+from console.change.operations.nodes.host_checks import check_inspections, list_step_inspections
+from console.change.operations.nodes.shared_service import check_shared_services
 from console.change.planning.registry import find_action
 from console.change.values.plan import Check, Plan, merge_checks
 from console.cluster.snapshot import Snapshot

@@ -21,11 +21,11 @@ from itertools import accumulate, pairwise
 
 from msgspec.structs import replace
 
-from console.change.actions.nodes.checks import check_hosts
-from console.change.actions.nodes.proofs import ServerHealthy
-from console.change.actions.nodes.shared_service import list_work
-from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
 from console.change.journal.record import format_user_at_host
+from console.change.operations.nodes.host_checks import check_hosts
+from console.change.operations.nodes.proofs import ServerHealthy
+from console.change.operations.nodes.shared_service import list_work
+from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.equivalent_plans import EquivalentPlanner
 from console.change.values.operation import Operation

@@ -5,17 +5,17 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.actions.members.dependent_clients import check_dependent_clients
-from console.change.actions.members.long_writes import warn_of_long_writes
 from console.change.actions.members.tagged_reads import warn_of_lost_tags
 from console.change.actions.nodes.boot_check import check_start_at_boot
 from console.change.actions.nodes.installation_checks import add_installation_checks
 from console.change.actions.nodes.preparation import add_preparation_check
 from console.change.actions.pools import persist
-from console.change.actions.pools.abilities import check_capabilities
-from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers
 from console.change.actions.pools.ended_sessions import warn_of_ended_sessions
-from console.change.actions.pools.traffic_notes import list_kept_connection_notes
 from console.change.journal.record import format_user_at_host
+from console.change.operations.members.long_writes import warn_of_long_writes
+from console.change.operations.pools.abilities import check_capabilities
+from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
+from console.change.operations.pools.traffic_notes import list_kept_connection_notes
 from console.change.planning.downtime import apply_downtime_rules
 from console.change.planning.host_checks import add_host_checks
 from console.change.planning.lasting_stops import grade_later_harm

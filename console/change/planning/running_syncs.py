@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from console.change.actions.maintenance.operations import ResizeOplog, SetCompatibilityVersion
-from console.change.actions.members.operations import ForceReconfigure, Reconfigure, StepDown
-from console.change.actions.nodes.operations import Resize
+from console.change.operations.maintenance.operations import ResizeOplog, SetCompatibilityVersion
+from console.change.operations.members.operations import ForceReconfigure, Reconfigure, StepDown
+from console.change.operations.nodes.operations import Resize
 from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan
 from console.cluster.findings.sync_progress import is_syncing

@@ -7,9 +7,8 @@ from collections.abc import Collection, Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.nodes.installation_checks import EFFECTS_THAT_ADD_TRAFFIC
-from console.change.actions.pools.down_balancers import list_backend_servers
-from console.change.actions.pools.proofs import find_pool_member
+from console.change.operations.pools.proofs import find_pool_member
+from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import Health, Member, Snapshot
 from console.values.freshness import NOT_READ_YET_REASON
@@ -64,7 +63,7 @@ def _check_member_measurements(snapshot: Snapshot, plan: Plan) -> Iterator[Check
 
 def _check_installations(snapshot: Snapshot, plan: Plan, servers: Collection[str]) -> Iterator[Check]:
     """A server is compared with another one before it gets traffic, and may run background tasks until it stops."""
-    adds_traffic = plan.effect in EFFECTS_THAT_ADD_TRAFFIC
+    adds_traffic = plan.effect.adds_traffic
     if plan.target not in servers or not (adds_traffic or plan.effect.stops_service):
         return
     others = [name for name in servers if name != plan.target]

@@ -11,7 +11,7 @@ is the fix of that check, and then the start. Once the folder exists, the step i
 
 from msgspec.structs import replace
 
-from console.change.actions.nodes.checks import HOST_FIX, check_inspections
+from console.change.operations.nodes.host_checks import HOST_FIX, check_inspections
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.host_checks import list_host_inspections, list_questions
 from console.change.repair.last_resorts import list_last_resorts

@@ -9,9 +9,9 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from console.change.actions.members.add_secondary import format_tags, parse_tags
-from console.change.actions.members.operations import ForceReconfigure, Reconfigure
 from console.change.journal.record import Record
 from console.change.journal.run_state import list_past_changes
+from console.change.operations.members.operations import ForceReconfigure, Reconfigure
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.values.plan import PlanError
 from console.cluster.configuration import drop_member_id, to_member_config

@@ -16,11 +16,11 @@ from enum import Enum, auto
 from msgspec.structs import replace
 
 from console.change.actions.members.add_secondary import choose_parameters_like, format_tags
-from console.change.actions.members.configuration import HEALTHY_STATES
-from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
 from console.change.actions.pools.add_server import LIKE_PARAMETER, list_backends_without_server
-from console.change.actions.pools.down_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
+from console.change.operations.members.member_state import HEALTHY_STATES
+from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.replacement.machines import NodePair, Replacement, list_switch_off_warnings
 from console.change.replacement.old_member import describe_special_settings
 from console.change.values.action import ParameterValue

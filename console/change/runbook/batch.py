@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
 from console.change.planning.registry import find_action
 from console.change.runbook.format import Runbook
 from console.change.runbook.parameters import NUMERIC_TYPES

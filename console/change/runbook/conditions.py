@@ -5,15 +5,15 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.versions import (
+from console.change.actions.pools.checks import check_health
+from console.change.operations.maintenance.versions import (
     check_all_versions,
     check_member_version,
     check_upgrade_path,
     describe_member_fault,
     list_configured_members,
 )
-from console.change.actions.members.configuration import check_primary
-from console.change.actions.pools.checks import check_health
+from console.change.operations.members.member_state import check_primary
 from console.change.runbook import certificates, server_conditions
 from console.change.runbook.cluster_state import STALE_STATE, list_stale_nodes
 from console.change.runbook.machines import check_no_takeover, check_out_of_service

@@ -3,8 +3,8 @@
 import asyncio
 from contextlib import suppress
 
-from console.change.actions.pools.lost_states import has_lost_states
 from console.change.journal import Journal, JournalError, events
+from console.change.operations.pools.lost_states import has_lost_states
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.operator import NoticeDisplay, RunbookEvent
 from console.change.runbook.progress import RunbookProgress, read_change_records

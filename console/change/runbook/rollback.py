@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from console.change.actions.pools.down_balancers import drop_balancers
 from console.change.journal import Record, find_run
 from console.change.journal.stage_numbers import describe_stage_key, get_rolled_back_key
+from console.change.operations.pools.skipped_balancers import drop_balancers
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, find_host

@@ -7,8 +7,8 @@ from typing import get_args
 
 from msgspec.structs import astuple, replace
 
-from console.change.actions.pools.down_balancers import list_backend_servers
-from console.change.actions.pools.servers import to_backend_server
+from console.change.operations.pools.operations import to_backend_server
+from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.planning.planner import make_plan
 from console.change.sharing.content import PlanInput, hash_steps
 from console.change.values.operation import Operation

@@ -202,6 +202,8 @@ class Action(Immutable, kw_only=True):
     """Repairs a set that takes no writes: allowed without the lease, which such a set cannot store."""
     check_resume: Callable[[Snapshot, Plan], tuple[Check, ...]] | None = None
     """Checks before an interrupted plan is resumed; None: those of a new plan."""
+    suggest_after_failure: Callable[[Snapshot, Plan], str] = lambda snapshot, plan: ""
+    """A sentence that offers this action as a repair after a run of that plan has failed; empty if it is none."""
 
     def needs_lease(self, plan: Plan) -> bool:
         """Whether this plan is refused without the lease, whatever is confirmed.

@@ -40,6 +40,11 @@ class Effect(StrEnum):
         return self in (Effect.READY, Effect.START)
 
     @property
+    def adds_traffic(self) -> bool:
+        """The target gets requests that it did not get before."""
+        return self.returns_to_service or self is Effect.ADD
+
+    @property
     def stops_service(self) -> bool:
         """The loss of the target is planned."""
         return self is Effect.STOP or self.is_temporary

@@ -9,10 +9,10 @@ from unittest.mock import patch
 
 from msgspec.structs import replace
 
-from console.change.actions.nodes.operations import StartOrStopService
-from console.change.actions.pools.operations import BackendServer, SetWeights
-from console.change.actions.pools.proofs import HasWeight
 from console.change.engine.run import Confirmation, Run
+from console.change.operations.nodes.operations import StartOrStopService
+from console.change.operations.pools.operations import BackendServer, SetWeights
+from console.change.operations.pools.proofs import HasWeight
 from console.change.values.events import EventKind
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.actions.pools.proofs import HasAdminState
+from console.change.operations.pools.proofs import HasAdminState
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.session import Session

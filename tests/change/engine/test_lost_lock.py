@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from console.change.actions.pools.operations import SetAdminState
 from console.change.engine.run import Run
+from console.change.operations.pools.operations import SetAdminState
 from console.change.values.operation import Operation, Wait
 from console.cluster.snapshot import Admin
 from console.instances.plugin_instances import PluginInstances

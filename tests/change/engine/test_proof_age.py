@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from console.change.actions.pools.proofs import HasAdminState
 from console.change.engine.run import Confirmation
+from console.change.operations.pools.proofs import HasAdminState
 from console.change.planning.registry import find_action
 from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Admin, Snapshot

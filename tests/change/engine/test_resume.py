@@ -9,8 +9,8 @@ from unittest.mock import patch
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.pools.proofs import HasAdminState
 from console.change.engine.run import Confirmation, Run
+from console.change.operations.pools.proofs import HasAdminState
 from console.change.values.plan import PlanError
 from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Admin, Health

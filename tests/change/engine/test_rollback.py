@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from console.change.actions.nodes.operations import StartOrStopService
 from console.change.engine.run import Confirmation
+from console.change.operations.nodes.operations import StartOrStopService
 from console.change.values.operation import Operation
 from console.cluster.snapshot.activity import Effect
 from console.session import Session

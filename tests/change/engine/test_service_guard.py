@@ -11,9 +11,9 @@ import click
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.balancers.operations import StartOrStopFailoverService
-from console.change.actions.members.operations import StepDown
 from console.change.engine.run import Run
+from console.change.operations.balancers.operations import StartOrStopFailoverService
+from console.change.operations.members.operations import StepDown
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.change.values.plan import Step

@@ -6,10 +6,10 @@ import time
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.members.operations import StepDown
-from console.change.actions.nodes.operations import StartOrStopService
-from console.change.actions.pools.proofs import HasWeight
 from console.change.engine.run import Run
+from console.change.operations.members.operations import StepDown
+from console.change.operations.nodes.operations import StartOrStopService
+from console.change.operations.pools.proofs import HasWeight
 from console.change.values.events import EventKind
 from console.change.values.operation import Wait
 from console.change.values.proof import ProofResult

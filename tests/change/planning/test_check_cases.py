@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration
-from console.change.actions.members.stop_checks import is_needed_for_write_concern
 from console.change.actions.pools.checks import check_capacity
+from console.change.operations.members.stop_checks import is_needed_for_write_concern, mark_outdated_members_unknown
 from console.change.planning.planner import find_reversal
 from console.cluster.fault_tolerance.whatif import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
@@ -234,7 +234,7 @@ def test_the_essential_checks_of_a_stop_are_not_marked_as_warnings() -> None:
 
 
 def test_an_outdated_primary_is_neither_up_nor_writable() -> None:
-    member = configuration.mark_outdated_members_unknown(DB1(age_s=9.0)).find_member("db1")
+    member = mark_outdated_members_unknown(DB1(age_s=9.0)).find_member("db1")
     assert (member.health, member.writable) == (Health.UNKNOWN, False)
 
 

@@ -7,7 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from console.api import Refused, Verification
-from console.change.actions.nodes.checks import check_hosts, list_step_inspections
+from console.change.operations.nodes.host_checks import check_hosts, list_step_inspections
 from console.change.planning.data_wait import MAX_WAIT_S
 from console.inspection.machine_check import MachineCheck
 from console.inspection.stop_inspection import StopInspector

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.pools.proofs import HasAdminState
 from console.change.engine.run import Confirmation
+from console.change.operations.pools.proofs import HasAdminState
 from console.change.values.operation import Wait
 from console.values.outcome import Outcome
 from tests.change.memory_session import memory_session

@@ -1,7 +1,7 @@
 """The prediction of a rollback; tests/change/test_actions.py compares that of each plan with its result."""
 
-from console.change.actions.nodes.operations import StartOrStopService
-from console.change.actions.nodes.proofs import HasServiceState
+from console.change.operations.nodes.operations import StartOrStopService
+from console.change.operations.nodes.proofs import HasServiceState
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.values.plan import Step
 from console.cluster.snapshot import Health, MemberState, ServiceState

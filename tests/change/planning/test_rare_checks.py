@@ -4,8 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.api import AutomaticRestart, Inspection, StopFacts, Verification
-from console.change.actions.nodes.checks import check_inspections
 from console.change.actions.sizes.checks import check_memory_of_machine
+from console.change.operations.nodes.host_checks import check_inspections
 from console.cluster.snapshot import Admin, Health, Hold, ServiceState, Size
 from console.cluster.snapshot.questions import StopQuestion
 from tests.change.planning.limits import CALM, DB2, DB3, HAND_OVER, NODE, judge, make_plan

@@ -16,10 +16,10 @@ from unittest.mock import patch
 
 import pytest
 
-from console.change.actions.members.operations import Reconfigure
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
 from console.change.journal.record import identify_writer
+from console.change.operations.members.operations import Reconfigure
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan, PlanError

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.pools.fixes import suggest_repair
+from console.change.operations.pools.fixes import suggest_repair
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.findings.steps import find_working_balancer
 from console.cluster.repair.suspects import list_suspects

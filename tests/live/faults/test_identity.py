@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from pymongo.errors import PyMongoError
 
-from console.change.actions.nodes.proofs import MemberCaughtUp, MemberRejoined
+from console.change.operations.nodes.proofs import MemberCaughtUp, MemberRejoined
 from console.cluster.snapshot import Health, Snapshot
 from console.system.waiting import wait_until
 from plugins.mongodb.client import Login

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import httpx
 import pytest
 
-from console.change.actions.balancers.operations import ReloadBalancer
+from console.change.operations.balancers.operations import ReloadBalancer
 from console.cluster.snapshot import Admin, Health
 from console.contract.behaviour import poll_until
 from console.instances.plugin_instances import PluginInstances

@@ -2,13 +2,12 @@
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.checks import check_handover, find_balancer, list_successor_balancers
-from console.change.actions.balancers.operations import StartOrStopFailoverService
-from console.change.actions.balancers.proofs import FailoverServiceInState
-from console.change.values.evaluation import evaluate_checks
+from console.change.operations.balancers.checks import find_balancer, list_successor_balancers
+from console.change.operations.balancers.failover import explain_missing_detour
+from console.change.operations.balancers.operations import StartOrStopFailoverService
+from console.change.operations.balancers.proofs import FailoverServiceInState
 from console.change.values.plan import Detour, Plan, PlannedHold, Step
 from console.cluster.findings.unrepaired_servers import REQUESTS_FAULT
-from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.text import join_names
 
@@ -33,16 +32,3 @@ def add_detour(snapshot: Snapshot, plan: Plan, name: str) -> Plan:
     note = f"if clients fail, {detour.step.description}"
     steps = (replace(step, undo_note=note) if step.op.reloaded_service else step for step in plan.steps)
     return replace(plan, steps=tuple(steps), detour=detour)
-
-
-def explain_missing_detour(snapshot: Snapshot, name: str) -> str:
-    """Why its addresses must not be moved unasked; empty if each host that may get them has passed its test."""
-    own = find_failover_status(snapshot, name)
-    if own is None or not own.held_addresses:
-        return f"{name} has no virtual address"
-    for successor in list_successor_balancers(snapshot, name):
-        host = find_failover_status(snapshot, successor)
-        result = host.standby_result if host else None
-        if result is None or not result.has_passed:
-            return f"test request to {successor}: {result.describe() if result else 'not checked'}"
-    return evaluate_checks(check_handover(snapshot, own), success="").message

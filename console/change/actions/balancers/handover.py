@@ -4,32 +4,32 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.checks import (
+from console.change.operations.balancers.checks import (
     check_balancer_writable,
     check_failover_controllable,
-    check_handover,
     check_hang_has_ended,
-    check_standby,
     find_balancer,
     list_successor_balancers,
     may_peer_serve,
 )
-from console.change.actions.balancers.operations import RestorePools, StartOrStopFailoverService
-from console.change.actions.balancers.pool_state import (
-    explain_balancer_not_ready,
+from console.change.operations.balancers.failover import (
+    can_hand_over_addresses,
+    check_rejoin,
+    estimate_election_s,
+)
+from console.change.operations.balancers.operations import RestorePools, StartOrStopFailoverService
+from console.change.operations.balancers.pool_state import (
     find_reenabled_server,
     list_disabled_servers,
-    list_restore_operations,
-    make_balancer_view,
 )
-from console.change.actions.balancers.proofs import (
+from console.change.operations.balancers.proofs import (
     BalancerIdle,
     FailoverServiceInState,
     OtherBalancersCanServe,
     PoolsRestored,
 )
 from console.change.values.operation import Wait
-from console.change.values.plan import Check, Plan, Step, make_wait_step
+from console.change.values.plan import Plan, Step, make_wait_step
 from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
 from console.cluster.fault_tolerance.takeovers import count_takeovers
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
@@ -48,12 +48,6 @@ from console.cluster.text import inflect, join_names
 MISSING_SERVERS_NOTE = "A server that was configured elsewhere while {} was down is not added to it."
 IDLE_WAIT_TIMEOUT_S = 5.0
 RESTORE_TIMEOUT_S = 60.0
-VRRP_ELECTION_INTERVAL_COUNT = 5
-"""A host that has just started decides after 3 to 4 intervals whether it takes the addresses."""
-
-
-def can_hand_over_addresses(snapshot: Snapshot, own: FailoverStatus) -> bool:
-    return not any(check.is_blocking for check in check_handover(snapshot, own))
 
 
 def make_address_release_steps(
@@ -112,23 +106,6 @@ def make_pool_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
         timeout_s=RESTORE_TIMEOUT_S,
     )
     return (step,)
-
-
-def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) -> Iterator[Check]:
-    """It may take addresses again. While its pools are still to be restored, that may end a fault."""
-    if restore:
-        views = make_balancer_view(snapshot, name), make_balancer_view(snapshot, restore.source_balancer)
-        if explain_balancer_not_ready(*views) and list_restore_operations(*views, restore.disabled_servers):
-            return
-    if list_successor_balancers(snapshot, name) or may_peer_serve(snapshot, name):
-        yield from check_standby(snapshot, name)
-
-
-def estimate_election_s(snapshot: Snapshot, name: str) -> float:
-    """For how long after its return this host may still take an address."""
-    hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
-    intervals_s = (router.advertisement_interval_s for host in hosts for router in host.routers)
-    return VRRP_ELECTION_INTERVAL_COUNT * max(intervals_s, default=1.0)
 
 
 def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestorePools | None) -> tuple[Step, ...]:

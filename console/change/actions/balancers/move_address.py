@@ -5,13 +5,13 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.change.actions.balancers import handover
-from console.change.actions.balancers.checks import (
+from console.change.operations.balancers.checks import (
     check_failover_controllable,
     check_handover,
     find_balancer,
     list_successor_balancers,
 )
-from console.change.actions.balancers.operations import StartOrStopFailoverService
+from console.change.operations.balancers.operations import StartOrStopFailoverService
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Plan, PlanError, PlannedHold
 from console.cluster.repair.own_faults import find_own_fault

@@ -3,14 +3,11 @@
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
-from console.change.actions.members.fixes import suggest_more_members
 from console.change.values.plan import Check, PlanError
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
-from console.cluster.replication.successors import list_up_to_date_members
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.questions import MachineQuestion
-from console.cluster.text import join_names
 from console.values.freshness import NOT_READ_YET_REASON
 
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY)
@@ -62,26 +59,6 @@ def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, 
         fix="check `ssh` in its [[nodes]] table; if that is right, add the machine's own address to `also` there",
     )
     return (check,)
-
-
-def list_other_data_copies(snapshot: Snapshot, name: str) -> list[Member]:
-    """The other voting members that have the newest writes."""
-    if snapshot.replica_set.primary is None:
-        return []
-    return [member for member in list_up_to_date_members(snapshot.replica_set) if member.name != name]
-
-
-def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
-    """A majority has the data without this member; arbiters do not count."""
-    copies = [member.name for member in list_other_data_copies(snapshot, name)]
-    majority = snapshot.replica_set.majority
-    return Check(
-        name="other voting members with current data",
-        ok=0 < majority <= len(copies),
-        actual=join_names(copies) if copies else f"none: {name} may have the only current copy",
-        expected=f"at least {majority}, a majority",
-        fix=suggest_more_members(snapshot.replica_set, name),
-    )
 
 
 def assess_no_downtime_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:

@@ -6,9 +6,10 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.change.actions.maintenance import checks
-from console.change.actions.maintenance.data_proofs import PreResyncDataInState
-from console.change.actions.maintenance.operations import DeleteOldData
-from console.change.actions.members import configuration as members
+from console.change.operations.maintenance.data_copies import check_other_data_copies
+from console.change.operations.maintenance.data_proofs import PreResyncDataInState
+from console.change.operations.maintenance.operations import DeleteOldData
+from console.change.operations.members.member_state import check_member_state
 from console.change.values.action import Action, ParameterValue
 from console.change.values.listing import format_limited_names, format_sizes
 from console.change.values.plan import Check, Plan, Step
@@ -69,9 +70,9 @@ def _check_deletion(snapshot: Snapshot, member: Member, data: DataDirectoryInfo)
         fix="resume or roll back the unfinished resync",
     )
     yield from checks.check_machine_is_proved(snapshot, member)
-    yield checks.check_other_data_copies(snapshot, member.name)
+    yield check_other_data_copies(snapshot, member.name)
     # Only a warning: the member may need the space to finish its sync, or may need another resync.
-    yield replace(members.check_member_state(member, checks.SERVING_STATES), is_warning_only=True)
+    yield replace(check_member_state(member, checks.SERVING_STATES), is_warning_only=True)
 
 
 ACTION = Action(

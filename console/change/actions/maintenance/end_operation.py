@@ -3,46 +3,23 @@
 import re
 from collections.abc import Mapping
 
-from msgspec import field
 from msgspec.structs import replace
 
 from console.change.actions.maintenance import checks
-from console.change.actions.maintenance.operations import EndOperation
+from console.change.operations.maintenance.operations import EndOperation
+from console.change.operations.maintenance.proofs import OperationEnded
 from console.change.values.action import Action, Parameter, ParameterValue
-from console.change.values.evaluation import InspectionProofMixin
 from console.change.values.plan import Check, Plan, PlanError, Step
-from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Inspection, RunningOperation
+from console.cluster.snapshot.inspection import RunningOperation
 from console.cluster.snapshot.questions import OperationQuestion, Question
 from console.ports.protocols import EndsOperations
 from console.values.duration import format_rounded_duration
-from console.values.immutable import Immutable
 
 OPERATION_ID_PATTERN = re.compile(r"-?[0-9]{1,10}-[0-9a-f]{8}")
 END_TIMEOUT_S = 30.0
 PARTIAL_WRITE_WARNING = "it may write: outside a transaction, its changes so far remain"
-
-
-class OperationEnded(Immutable, InspectionProofMixin, Proof, tag="OperationEnded"):
-    """The member no longer lists the operation; its answer to the command proves nothing."""
-
-    member: str
-    operation_id: str = field(name="operation")
-
-    @property
-    def description(self) -> str:
-        return f"operation {self.operation_id} no longer runs on {self.member}"
-
-    @property
-    def question(self) -> Question:
-        return OperationQuestion(self.member, self.operation_id)
-
-    def compare(self, inspection: Inspection) -> ProofResult:
-        if inspection.operation:  # not `unchanged`: it may be marked, and end later
-            return ProofResult(False, f"operation {self.operation_id} still runs on {self.member}")
-        return ProofResult(True, self.description)
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:

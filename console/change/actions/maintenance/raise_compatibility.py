@@ -1,67 +1,32 @@
 """raise-compatibility: finish an upgrade by raising the feature compatibility version."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
-from msgspec import field
 from msgspec.structs import replace
 
 from console.change.actions.maintenance.checks import assess_no_downtime_change
-from console.change.actions.maintenance.operations import SetCompatibilityVersion
-from console.change.actions.maintenance.versions import (
-    check_member_version,
+from console.change.actions.members import configuration as members
+from console.change.operations.maintenance.operations import SetCompatibilityVersion
+from console.change.operations.maintenance.proofs import (
+    AllMembersRunVersion,
+    HasCompatibilityVersion,
+    check_member_series,
+)
+from console.change.operations.maintenance.versions import (
     list_configured_members,
     parse_version,
     to_release_series,
 )
-from console.change.actions.members import configuration as members
-from console.change.actions.members.configuration_proofs import was_seen_within
-from console.change.actions.members.fixes import PERMISSION_FIX, suggest_set_fix
+from console.change.operations.members.fixes import PERMISSION_FIX, suggest_set_fix
+from console.change.operations.members.member_state import check_primary
 from console.change.values.action import Action, ParameterValue
-from console.change.values.evaluation import evaluate_checks
 from console.change.values.plan import Check, Plan, Step
-from console.change.values.proof import Proof, ProofResult, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import CompatibilityQuestion
-from console.cluster.text import join_names
 from console.ports.protocols import SetsCompatibilityVersion
-from console.values.immutable import Immutable
 
 STEP_TIMEOUT_S = 300.0
-
-
-class AllMembersRunVersion(Immutable, Proof, tag="MembersRunSeries"):
-    """Every member runs this series; MongoDB would accept the command anyway, and cut off the others."""
-
-    release_series: str = field(name="series")
-
-    @property
-    def description(self) -> str:
-        return f"every member runs {self.release_series}"
-
-    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        return evaluate_checks(_check_members(snapshot, self.release_series), self.description)
-
-
-class HasCompatibilityVersion(Immutable, Proof, tag="HasCompatibility"):
-    """Every member with data and without a delay reports this feature compatibility version."""
-
-    release_series: str = field(name="series")
-
-    @property
-    def description(self) -> str:
-        return f"every member with current data reports compatibility version {self.release_series}"
-
-    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        copies = [member for member in list_configured_members(snapshot) if member.data_bearing and not member.delay_s]
-        for member in copies:
-            if not was_seen_within(member, since_s) or not member.compatibility:
-                return make_no_data_result(f"from {member.name}")
-            if member.compatibility != self.release_series:
-                return ProofResult(False, f"{member.name} reports compatibility version {member.compatibility}")
-        if not copies:
-            return make_no_data_result("from any member")
-        return ProofResult(True, f"compatibility version {self.release_series} on {join_names(m.name for m in copies)}")
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -75,7 +40,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     plan = Plan(
         title=f"Raise the feature compatibility version to {series or 'that of the members'}",
         target=name,
-        checks=(members.check_primary(snapshot.replica_set, name), *_check_members(snapshot, series)),
+        checks=(check_primary(snapshot.replica_set, name), *check_member_series(snapshot, series)),
         impact=assess_no_downtime_change(snapshot),
         state_fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
     )
@@ -114,15 +79,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         impact=assess_no_downtime_change(snapshot, f"versions before {series} will no longer start on this data"),
         notes=("There is no rollback. Do this when the new version has worked for some days, and after a backup.",),
     )
-
-
-def _check_members(snapshot: Snapshot, series: str) -> Iterator[Check]:
-    for member in list_configured_members(snapshot):
-        fix = "it would be cut off: finish the runbook `upgrade-mongodb` first"
-        is_older = to_release_series(member.version) not in ("", series)
-        check = check_member_version(snapshot, member.name, series)
-        yield replace(check, fix=fix) if is_older else check
-        yield from members.check_backup_lock(member)
 
 
 ACTION = Action(

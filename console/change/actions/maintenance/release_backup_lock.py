@@ -2,40 +2,19 @@
 
 from collections.abc import Mapping
 
-from msgspec import field
 from msgspec.structs import replace
 
 from console.change.actions.maintenance import checks
-from console.change.actions.maintenance.operations import ReleaseBackupLock
 from console.change.actions.members.elections import announce_takeover
+from console.change.operations.maintenance.operations import ReleaseBackupLock
+from console.change.operations.maintenance.proofs import BackupLockReleased
 from console.change.values.action import Action, ParameterValue
-from console.change.values.evaluation import InspectionProofMixin
 from console.change.values.plan import Plan, Step
-from console.change.values.proof import Proof, ProofResult
 from console.cluster.replication.write_concern import describe_blocking_locks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.questions import BackupLockQuestion
 from console.ports.protocols import ReleasesBackupLocks
-from console.values.immutable import Immutable
-
-
-class BackupLockReleased(Immutable, InspectionProofMixin, Proof, tag="BackupLockReleased"):
-    """The member no longer has this lock."""
-
-    question_type = BackupLockQuestion
-    member: str
-    lock_id: str = field(name="lock")
-
-    @property
-    def description(self) -> str:
-        return f"the backup lock of {self.member} is released"
-
-    def compare(self, inspection: Inspection) -> ProofResult:
-        if inspection.backup_lock_id == self.lock_id:
-            return ProofResult(False, f"{self.member} is still locked")
-        return ProofResult(True, self.description + ("; a newer lock stays" if inspection.backup_lock_id else ""))
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:

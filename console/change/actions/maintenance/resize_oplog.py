@@ -1,14 +1,17 @@
 """resize-oplog: set the size of a member's oplog, or the time that it covers at least."""
 
 from collections.abc import Iterator, Mapping
-from math import ceil
-
-from msgspec import field
 
 from console.change.actions.maintenance import checks
-from console.change.actions.maintenance.operations import ResizeOplog, SaveOplogRetention
-from console.change.actions.members import configuration as members
-from console.change.actions.members.fixes import UNREAD_FIX
+from console.change.operations.maintenance.operations import ResizeOplog, SaveOplogRetention
+from console.change.operations.maintenance.proofs import (
+    HasOplogLimits,
+    OplogRetentionSaved,
+    format_oplog_limits,
+    round_up_to_mib,
+)
+from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.members.member_state import check_backup_lock, check_member_state
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -17,9 +20,7 @@ from console.change.values.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.values.evaluation import InspectionProofMixin
 from console.change.values.plan import Check, Plan, PlanError, Step
-from console.change.values.proof import Proof, ProofResult
 from console.cluster.replication.oplog import MIN_WINDOW_S, WINDOW_SAFETY_FACTOR
 from console.cluster.sizing import MIB
 from console.cluster.snapshot import Member, Snapshot
@@ -30,7 +31,6 @@ from console.cluster.text import join_names
 from console.ports.protocols import ResizesOplog
 from console.values.bytesize import ByteSize, format_bytes
 from console.values.duration import format_rounded_duration
-from console.values.immutable import Immutable
 
 MIN_SIZE_BYTES = 990 * MIB
 MAX_SIZE_BYTES = 2**50
@@ -54,53 +54,16 @@ PARAMETERS = (
 )
 
 
-class HasOplogLimits(Immutable, InspectionProofMixin, Proof, tag="HasOplogLimits"):
-    """A running member reports these limits; None: any."""
-
-    question_type = OplogQuestion
-    member: str
-    size_bytes: int | None
-    retention_hours: float | None = field(name="hours")
-
-    @property
-    def description(self) -> str:
-        return f"{self.member} reports an oplog with {_format_limits(self.size_bytes, self.retention_hours)}"
-
-    def compare(self, oplog: OplogInfo) -> ProofResult:
-        has_size = self.size_bytes in (None, _round_up(oplog.size_bytes))
-        has_retention = self.retention_hours in (None, oplog.retention_hours)
-        found = HasOplogLimits(self.member, oplog.size_bytes, oplog.retention_hours)
-        return ProofResult(has_size and has_retention, found.description)
-
-
-class OplogRetentionSaved(Immutable, InspectionProofMixin, Proof, tag="HasStoredRetention"):
-    """The configuration file of a member has this retention; None: it has none."""
-
-    question_type = OplogQuestion
-    member: str
-    hours: float | None
-
-    @property
-    def description(self) -> str:
-        return f"the configuration file of {self.member} has {_format_limits(None, self.hours or 0.0)}"
-
-    def compare(self, oplog: OplogInfo) -> ProofResult:
-        if oplog.config_problem:
-            return ProofResult(False, oplog.config_problem, is_data_missing=True)
-        found = OplogRetentionSaved(self.member, oplog.configured_retention_hours)
-        return ProofResult(found == self, found.description)
-
-
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Store the retention, which a restart would forget, then change the running member."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(OplogQuestion(target))
     oplog = inspection.oplog
     title = f"Resize the oplog of {target}"
-    current = _format_limits(oplog.size_bytes, oplog.retention_hours) if oplog else ""
+    current = format_oplog_limits(oplog.size_bytes, oplog.retention_hours) if oplog else ""
     basics = (
-        members.check_member_state(member, checks.SERVING_STATES),
-        *members.check_backup_lock(member),
+        check_member_state(member, checks.SERVING_STATES),
+        *check_backup_lock(member),
         checks.check_inspection_succeeded(inspection, current),
     )
     if oplog is None:
@@ -143,7 +106,7 @@ def _read_limits(parameters: Mapping[str, ParameterValue], oplog: OplogInfo) -> 
         return oplog.size_bytes, hours
     if not MIN_SIZE_BYTES <= size_bytes <= MAX_SIZE_BYTES:
         raise PlanError(f"expected 990 MiB to 1024 TiB, got {format_bytes(size_bytes)}", parameter="size")
-    return _round_up(size_bytes), hours
+    return round_up_to_mib(size_bytes), hours
 
 
 def _check_config(name: str, oplog: OplogInfo, required: bool) -> Check:
@@ -189,7 +152,7 @@ def _check_shrinking(
 ) -> Iterator[Check]:
     """No member may lose the entries that it has yet to copy."""
     copies = [other for other in snapshot.replica_set.members if other.configured and other.data_bearing]
-    absent = [m.name for m in copies if m.lag_s is None or not members.check_member_state(m, checks.SERVING_STATES).ok]
+    absent = [m.name for m in copies if m.lag_s is None or not check_member_state(m, checks.SERVING_STATES).ok]
     yield Check(
         name="members that do not replicate",
         ok=not absent,
@@ -214,7 +177,7 @@ def _check_shrinking(
 def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stores: bool) -> Iterator[Step]:
     if stores and not oplog.config_problem:
         yield Step(
-            description=f"write {_format_limits(None, hours)} to {oplog.config_path} on {name}",
+            description=f"write {format_oplog_limits(None, hours)} to {oplog.config_path} on {name}",
             op=SaveOplogRetention(name, oplog.config_path, hours or None),
             proof=OplogRetentionSaved(name, hours or None),
             undo=SaveOplogRetention(name, oplog.config_path, oplog.configured_retention_hours),
@@ -226,10 +189,10 @@ def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stor
     retains = hours != oplog.retention_hours
     if resizes or retains:
         new = size_bytes if resizes else None, hours if retains else None
-        old = _round_up(oplog.size_bytes) if resizes else None, oplog.retention_hours if retains else None
+        old = round_up_to_mib(oplog.size_bytes) if resizes else None, oplog.retention_hours if retains else None
         is_reversible = not resizes or oplog.size_bytes >= MIN_SIZE_BYTES
         yield Step(
-            description=f"give the oplog of {name} {_format_limits(*new)}",
+            description=f"give the oplog of {name} {format_oplog_limits(*new)}",
             op=ResizeOplog(name, *new),
             proof=HasOplogLimits(name, *new),
             undo=ResizeOplog(name, *old) if is_reversible else None,
@@ -241,17 +204,6 @@ def _make_steps(name: str, oplog: OplogInfo, size_bytes: int, hours: float, stor
 
 def _estimate_bytes_per_s(member: Member, oplog: OplogInfo) -> float | None:
     return None if member.oplog_window_s is None else oplog.used_bytes / max(1.0, member.oplog_window_s)
-
-
-def _round_up(size_bytes: int) -> int:
-    return ceil(size_bytes / MIB) * MIB
-
-
-def _format_limits(size_bytes: int | None, hours: float | None) -> str:
-    limits = [] if size_bytes is None else [f"a size of {format_bytes(size_bytes)}"]
-    if hours is not None:
-        limits.append(f"a retention of {hours:g} h" if hours else "no minimum retention")
-    return " and ".join(limits)
 
 
 def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:

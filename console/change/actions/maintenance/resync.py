@@ -15,25 +15,26 @@ from math import inf
 from console.change.actions.maintenance.checks import (
     check_inspection_succeeded,
     check_machine_is_proved,
-    check_other_data_copies,
     find_data_member,
     list_data_members,
 )
-from console.change.actions.maintenance.data_proofs import (
+from console.change.actions.members import configuration as members
+from console.change.actions.members.elections import announce_takeover
+from console.change.actions.nodes.checks import check_service, check_service_permission
+from console.change.actions.nodes.service import START_TIMEOUT_S, find_node, make_stop_step
+from console.change.operations.maintenance.data_copies import check_other_data_copies
+from console.change.operations.maintenance.data_proofs import (
     DataIsRedundant,
     MemberResynced,
     PreResyncDataInState,
     check_data_is_redundant,
 )
-from console.change.actions.maintenance.operations import MoveDataFilesAside
-from console.change.actions.members import configuration as members
-from console.change.actions.members.elections import announce_takeover
-from console.change.actions.members.fixes import UNREAD_FIX
-from console.change.actions.members.sync_checks import DISK_SAFETY_FACTOR, describe_sync_duration
-from console.change.actions.nodes.checks import check_service, check_service_permission
-from console.change.actions.nodes.operations import StartOrStopService
-from console.change.actions.nodes.proofs import HasServiceState
-from console.change.actions.nodes.service import START_TIMEOUT_S, find_node, make_stop_step
+from console.change.operations.maintenance.operations import MoveDataFilesAside
+from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.members.member_state import check_member_state
+from console.change.operations.members.sync_checks import DISK_SAFETY_FACTOR, describe_sync_duration
+from console.change.operations.nodes.operations import StartOrStopService
+from console.change.operations.nodes.proofs import HasServiceState
 from console.change.values.action import Action, ParameterValue, make_deadline_parameters
 from console.change.values.listing import format_limited_names
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
@@ -91,7 +92,7 @@ def _check_state(member: Member, node: Node) -> Iterator[Check]:
         yield check_service(node, (ServiceState.STOPPED,))
         return
     if not member.writable:  # another check refuses the Primary
-        yield members.check_member_state(member, RESYNCABLE_STATES)
+        yield check_member_state(member, RESYNCABLE_STATES)
     yield check_service(node, (ServiceState.RUNNING,))
 
 
@@ -188,7 +189,7 @@ def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | No
     yield from announce_takeover(snapshot, member, "the sync")
 
 
-def suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:
+def _suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:
     """What to add to the result if the plan could not start its member, and the others could give it a new copy."""
     name = plan.target
     member = snapshot.find_member(name)
@@ -235,4 +236,5 @@ ACTION = Action(
     list_targets=list_data_members,
     is_destructive=True,
     check_resume=_check_resume,
+    suggest_after_failure=_suggest_after_failed_start,
 )

@@ -5,39 +5,19 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.actions.maintenance import checks
-from console.change.actions.maintenance.operations import RotateCertificates
-from console.change.actions.members import configuration as members
+from console.change.operations.maintenance.operations import RotateCertificates
+from console.change.operations.maintenance.proofs import ServesCertificate, describe_certificate
+from console.change.operations.members.member_state import check_member_state
 from console.change.values.action import Action, ParameterValue
-from console.change.values.evaluation import InspectionProofMixin
 from console.change.values.plan import Check, Plan, Step
-from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.inspection import Certificate, CertificateInfo
+from console.cluster.snapshot.inspection import CertificateInfo
 from console.cluster.snapshot.questions import CertificateQuestion
 from console.ports.protocols import RotatesCertificates
-from console.values.immutable import Immutable
 from console.values.times import format_time
 
-SHOWN_FINGERPRINT_DIGITS = 16
 STEP_TIMEOUT_S = 60.0
-
-
-class ServesCertificate(Immutable, InspectionProofMixin, Proof, tag="ServesCertificate"):
-    """A new connection works, and gets this certificate; open connections work with any."""
-
-    question_type = CertificateQuestion
-    member: str
-    fingerprint: str
-
-    @property
-    def description(self) -> str:
-        fingerprint = self.fingerprint[:SHOWN_FINGERPRINT_DIGITS]
-        return f"a new connection to {self.member} works, and gets certificate {fingerprint}"
-
-    def compare(self, facts: CertificateInfo) -> ProofResult:
-        message = f"a new connection to {self.member} gets certificate {_describe(facts.in_use)}"
-        return ProofResult(facts.in_use.fingerprint == self.fingerprint, message)
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -45,13 +25,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(CertificateQuestion(target))
     facts = inspection.certificate
-    state = members.check_member_state(member, checks.SERVING_STATES)
+    state = check_member_state(member, checks.SERVING_STATES)
     fix = "no login is possible with an expired certificate: replace the file, and restart mongod on its host"
     plan = Plan(
         title=f"Rotate the certificates of {target}",
         checks=(
             replace(state, fix=fix) if member.certificate_expired else state,
-            checks.check_inspection_succeeded(inspection, _describe(facts.in_use) if facts else ""),
+            checks.check_inspection_succeeded(inspection, describe_certificate(facts.in_use) if facts else ""),
         ),
         impact=checks.assess_no_downtime_change(snapshot),
     )
@@ -88,7 +68,7 @@ def _check_file(facts: CertificateInfo) -> Iterator[Check]:
     check = Check(
         name=f"new certificate in {facts.path}",
         ok=not facts.defects,
-        actual="; ".join(facts.defects) or _describe(stored),
+        actual="; ".join(facts.defects) or describe_certificate(stored),
         expected="valid, trusted, for this host, with its key",
         fix="replace the file now: a restart would load it too",
     )
@@ -111,11 +91,6 @@ def _check_file(facts: CertificateInfo) -> Iterator[Check]:
         yield Check(
             name="its expiry", ok=False, actual=value, expected="later than the current one", is_warning_only=True
         )
-
-
-def _describe(certificate: Certificate) -> str:
-    expiry = format_time(certificate.expires_at, "minutes")
-    return f"{certificate.fingerprint[:SHOWN_FINGERPRINT_DIGITS]}, valid until {expiry}"
 
 
 ACTION = Action(

@@ -1,1 +1,1 @@
-"""The actions on the replica set, with their checks, operations and proofs."""
+"""The actions on the replica set, with their checks."""

@@ -7,9 +7,10 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import check_kernel, check_spare_can_join
-from console.change.actions.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
-from console.change.actions.members.sync_checks import describe_sync_duration
 from console.change.actions.members.tag_checks import check_tags, list_client_notes
+from console.change.operations.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
+from console.change.operations.members.member_state import HEALTHY_STATES, check_member_state
+from console.change.operations.members.sync_checks import describe_sync_duration
 from console.change.values.abridged import Abridged, abridge
 from console.change.values.action import (
     Action,
@@ -88,7 +89,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     replica_set = snapshot.replica_set
     checks: tuple[Check, ...] = (
         *members.check_reconfig(replica_set, (*members.get_member_configs(snapshot), wanted)),
-        *(members.check_member_state(m, members.HEALTHY_STATES) for m in replica_set.members if m.configured),
+        *(check_member_state(m, HEALTHY_STATES) for m in replica_set.members if m.configured),
         *check_kernel(snapshot, spare),
         *check_spare_can_join(snapshot, spare, votes),
         *check_tags(replica_set, spare.name, wanted),

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from console.change.actions.members.fixes import UNREAD_FIX
-from console.change.actions.members.sync_checks import (
+from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.members.sync_checks import (
     check_disk_holds_copy,
     check_oplog_covers_sync,
     check_oplog_reaches_back,

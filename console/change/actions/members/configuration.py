@@ -1,38 +1,30 @@
 """Functions that the replica-set actions share: finding a member, checks, and reconfiguration steps."""
 
-from collections.abc import Sequence
-
 from msgspec.structs import replace
 
-from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
-from console.change.actions.members.fixes import PERMISSION_FIX, suggest_member_fix, suggest_set_fix
-from console.change.actions.members.operations import Reconfigure
+from console.change.operations.members.configuration_proofs import HasReplicaSetConfig
+from console.change.operations.members.fixes import PERMISSION_FIX, suggest_set_fix
+from console.change.operations.members.member_state import check_backup_lock, check_primary
+from console.change.operations.members.operations import Reconfigure
 from console.change.values.abridged import Abridged
 from console.change.values.plan import Check, PlanError, Step
 from console.change.values.proof import Proof
 from console.cluster.configuration import MemberConfigs, list_changed_addresses, list_member_configs
-from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.fault_tolerance.whatif import Impact
-from console.cluster.replication.primary import explain_unknown_primary
 from console.cluster.replication.reachability import (
     describe_network_partition,
-    is_applying_writes,
-    is_seen_up,
-    is_unreachable_by_all,
 )
 from console.cluster.replication.write_concern import (
-    LOWER_WRITE_CONCERN_COMMAND,
     SET_WRITE_CONCERN_COMMAND,
     find_write_concern_change,
 )
-from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
+from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import join_names, pluralize
-from console.values.freshness import MAX_OBSERVATION_AGE_S, describe_age, describe_last_observation, is_fresh
+from console.values.freshness import MAX_OBSERVATION_AGE_S, is_fresh
 from console.values.reason import ReasonCode
 
 RECONFIGURE_TIMEOUT_S = 30.0
 """The time limit for all reachable members to get a new configuration; usually one or two heartbeats."""
-HEALTHY_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 
 
 def list_member_names(snapshot: Snapshot) -> tuple[str, ...]:
@@ -62,13 +54,6 @@ def find_member(snapshot: Snapshot, name: str) -> Member:
 def get_member_configs(snapshot: Snapshot) -> MemberConfigs:
     """The current configuration."""
     return list_member_configs(snapshot.replica_set)
-
-
-def mark_outdated_members_unknown(snapshot: Snapshot) -> Snapshot:
-    """The same snapshot, with the health of members whose data is too old set to unknown."""
-    members = snapshot.replica_set.members
-    recent = (m if is_fresh(m.age_s) else replace(m, health=Health.UNKNOWN, writable=False) for m in members)
-    return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(recent)))
 
 
 def make_state_fingerprint(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
@@ -144,23 +129,6 @@ def check_write_concern(replica_set: ReplicaSet, after: MemberConfigs, *, forced
     return (Check(name="implicit default write concern", ok=False, actual=value, expected="unchanged", fix=fix),)
 
 
-def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
-    """A failed check if the other members have a majority, but cannot meet the default write concern.
-
-    It is only a warning if the member acknowledges nothing now, so that it can be repaired or replaced.
-    """
-    remaining = measure_quorum(after)
-    if remaining.is_write_concern_met or not 0 < remaining.write_majority <= remaining.data_voters_up:
-        return ()
-    name = f"writes without {member.name}"
-    value = remaining.write_concern_description
-    fix = f"start or add a member, or lower the default first: {LOWER_WRITE_CONCERN_COMMAND}"
-    is_idle = not is_applying_writes(member) and (
-        member.health is Health.UP or not member.may_vote or is_unreachable_by_all(member)
-    )
-    return (Check(name=name, ok=False, actual=value, expected="acknowledged", fix=fix, is_warning_only=is_idle),)
-
-
 def check_election_possible(after: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if broken links keep every member of a new configuration from being elected."""
     split = describe_network_partition(after)
@@ -169,15 +137,6 @@ def check_election_possible(after: ReplicaSet) -> tuple[Check, ...]:
     limit = "an electable member reaches a majority"
     fix = "repair the network first"
     return (Check(name="network between the remaining members", ok=False, actual=split, expected=limit, fix=fix),)
-
-
-def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
-    """A failed check if the member is locked for a backup, or was before its state became unknown."""
-    if member is None or not (member.backup_lock or (member.had_backup_lock and member.health is Health.UNKNOWN)):
-        return ()
-    fix = f"wait for the end of the backup, or run `release-backup-lock {member.name}`"
-    state = "locked" if member.backup_lock else "locked when it last answered"
-    return (Check(name=f"backup lock on {member.name}", ok=False, actual=state, expected="none", fix=fix),)
 
 
 def check_operator_privileges(replica_set: ReplicaSet) -> Check:
@@ -200,19 +159,6 @@ def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
         return ()
     return (
         Check(name="permission to change the configuration", ok=False, actual="no", expected="yes", fix=PERMISSION_FIX),
-    )
-
-
-def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
-    """The member answered recently and is in one of these states."""
-    state = member.state if member.health is Health.UP else member.health
-    wanted = " or ".join(states)
-    return Check(
-        name=f"state of {member.name}",
-        ok=is_seen_up(member) and member.state in states,
-        actual=describe_last_observation(state, member.age_s, member.reason),
-        expected=f"{wanted}, seen within {MAX_OBSERVATION_AGE_S:g} s",
-        fix=suggest_member_fix(member),
     )
 
 
@@ -242,27 +188,6 @@ def warn_if_even_voters(impact: Impact, voters: int) -> Impact:
         return impact
     summary = f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}"
     return impact.degrade(Abridged(summary, impact.summary))  # a check has the warning
-
-
-def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
-    """Exactly one member accepts writes, seen recently; it is `target`, if given."""
-    writable = [m.name for m in replica_set.members if m.writable and m.health is Health.UP]
-    primary = replica_set.primary
-    if replica_set.has_primary is False:
-        value = "none, no member accepts writes"
-    elif primary is None:
-        value = f"unknown, {explain_unknown_primary(replica_set)}"
-    else:
-        value = f"{join_names(writable)}, {describe_age(primary.age_s)}"
-    is_other = primary is not None and target not in ("", primary.name, primary.address)
-    matches = primary is not None and not is_other and is_fresh(primary.age_s)
-    return Check(
-        name="Primary",
-        ok=matches and len(writable) == 1,
-        actual=value,
-        expected=f"{target or 'one member'}, seen within {MAX_OBSERVATION_AGE_S:g} s",
-        fix=f"choose {primary.name}, the Primary" if primary and is_other else suggest_set_fix(replica_set),
-    )
 
 
 def check_quorum(replica_set: ReplicaSet) -> Check:

@@ -5,8 +5,8 @@ They come and go, so they are only warnings, and no part of the steps or of the 
 
 from collections.abc import Iterator, Sequence
 
-from console.change.actions.members.long_writes import find_step_down, make_client_warning
-from console.change.actions.members.operations import Reconfigure
+from console.change.operations.members.long_writes import find_step_down, make_client_warning
+from console.change.operations.members.operations import Reconfigure
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.member_clients import ConnectedClient, MemberClients, OpenRead

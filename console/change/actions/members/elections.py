@@ -10,41 +10,16 @@ from functools import partial
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
+from console.change.operations.members.keep_away import is_keep_away_requested
 from console.change.values.abridged import Abridged
-from console.change.values.action import Parameter, ParameterValue
+from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.simulation import replace_member
-from console.cluster.replication.successors import find_preferred_member, list_electable_members
+from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import join_names
 
 PlanDrafter = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
-
-
-def _may_take_over(snapshot: Snapshot, target: str) -> bool:
-    """Whether its priority is above that of the Primary, or of a possible successor if it is the Primary."""
-    primary = snapshot.replica_set.primary
-    member = snapshot.find_member(target) if target else primary
-    if member is None or primary is None:
-        return False
-    rivals = list_electable_members(snapshot.replica_set) if member is primary else [primary]
-    return any(rival.priority < member.priority for rival in rivals)
-
-
-KEEP_AWAY_PARAMETER = Parameter(
-    name="keep-away",
-    value_type=str,
-    default="no",
-    description="If its priority would make the member Primary again, lower it until `unfreeze`",
-    choices=("no", "yes"),
-    hint="yes: it does not return as Primary",
-    applies_to=_may_take_over,
-    omit_default_from_plan=True,
-)
-
-
-def is_keep_away_requested(parameters: Mapping[str, ParameterValue]) -> bool:
-    return parameters.get(KEEP_AWAY_PARAMETER.name) == "yes"
 
 
 def plan_elections(draft_plan: PlanDrafter) -> PlanDrafter:

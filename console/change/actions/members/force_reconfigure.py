@@ -6,9 +6,10 @@ from functools import reduce
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
-from console.change.actions.members.configuration_proofs import HasReplicaSetConfig
-from console.change.actions.members.fixes import UNREAD_FIX
-from console.change.actions.members.operations import ForceReconfigure
+from console.change.operations.members.configuration_proofs import HasReplicaSetConfig
+from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.members.member_state import check_backup_lock, check_member_state
+from console.change.operations.members.operations import ForceReconfigure
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.configuration import MemberConfigs
@@ -44,7 +45,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *members.check_reconfig_permission(snapshot.replica_set),
             *_check_lost_members(snapshot, lost),
             _check_electable(after),
-            *members.check_backup_lock(survivor),
+            *check_backup_lock(survivor),
             *members.check_election_possible(predicted.replica_set),
             *members.check_write_concern(snapshot.replica_set, after, forced=True),
         ),
@@ -70,7 +71,7 @@ def _make_step(survivor: Member, lost_names: str, before: MemberConfigs, after: 
 
 
 def _check_survivor(survivor: Member) -> Check:
-    check = members.check_member_state(survivor, (MemberState.SECONDARY,))
+    check = check_member_state(survivor, (MemberState.SECONDARY,))
     return replace(check, ok=check.ok and survivor.data_bearing)
 
 

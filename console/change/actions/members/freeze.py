@@ -6,8 +6,9 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members import set_priority, step_down
-from console.change.actions.members.configuration_proofs import StaysSecondary
-from console.change.actions.members.operations import Freeze
+from console.change.operations.members.configuration_proofs import StaysSecondary
+from console.change.operations.members.member_state import check_member_state
+from console.change.operations.members.operations import Freeze
 from console.change.values.action import Action, Parameter, ParameterValue, make_reversal_finder
 from console.change.values.plan import Plan, Step, merge_checks
 from console.cluster.replication.successors import find_preferred_member
@@ -82,7 +83,7 @@ def _plan_end_of_freeze(snapshot: Snapshot, target: str) -> Plan:
     return Plan(
         title=f"Unfreeze {member.name}",
         checks=(
-            members.check_member_state(member, (MemberState.SECONDARY,)),
+            check_member_state(member, (MemberState.SECONDARY,)),
             members.check_operator_privileges(snapshot.replica_set),
         ),
         steps=(step,),

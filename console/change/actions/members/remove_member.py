@@ -4,8 +4,9 @@ from collections.abc import Mapping
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.add_secondary import choose_parameters_like
-from console.change.actions.members.configuration_proofs import MemberRemoved
-from console.change.actions.members.fixes import suggest_more_members, suggest_set_fix
+from console.change.operations.members.configuration_proofs import MemberRemoved
+from console.change.operations.members.fixes import suggest_more_members, suggest_set_fix
+from console.change.operations.members.stop_checks import check_writes_without_member, mark_outdated_members_unknown
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan
 from console.cluster.configuration import to_member_config
@@ -33,7 +34,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             _check_not_primary(member),
             *members.check_reconfig(snapshot.replica_set, after),
-            *_check_remaining(members.mark_outdated_members_unknown(predicted), member, snapshot.replica_set.primary),
+            *_check_remaining(mark_outdated_members_unknown(predicted), member, snapshot.replica_set.primary),
             *((members.check_voter_count_is_odd(snapshot.replica_set.votes, votes),) if member.voting else ()),
         ),
         steps=(members.make_reconfig_step(title, "", before, after, term=snapshot.replica_set.term, proof=proof),),
@@ -76,7 +77,7 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
             expected=f"at least {remaining.write_majority}",
             fix=suggest_more_members(after.replica_set),
         ),
-        *members.check_writes_without_member(member, after.replica_set),
+        *check_writes_without_member(member, after.replica_set),
         *members.check_election_possible(after.replica_set),
         Check(
             name="other members that can become Primary",

@@ -3,11 +3,14 @@
 from collections.abc import Mapping
 
 from console.change.actions.members import configuration as members
-from console.change.actions.members import long_writes, step_down_to
-from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
-from console.change.actions.members.elections import KEEP_AWAY_PARAMETER, plan_elections
-from console.change.actions.members.fixes import suggest_more_members, suggest_set_fix
-from console.change.actions.members.operations import StepDown
+from console.change.actions.members import step_down_to
+from console.change.actions.members.elections import plan_elections
+from console.change.operations.members import long_writes
+from console.change.operations.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
+from console.change.operations.members.fixes import suggest_more_members, suggest_set_fix
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
+from console.change.operations.members.member_state import check_backup_lock, check_primary
+from console.change.operations.members.operations import StepDown
 from console.change.values.abridged import Abridged
 from console.change.values.action import (
     Action,
@@ -83,10 +86,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         target=target or replica_set.name,
         title=f"Step down {target}" if target else "Step down the Primary",
         checks=(
-            members.check_primary(replica_set, target),
+            check_primary(replica_set, target),
             members.check_operator_privileges(replica_set),
             members.check_quorum(replica_set),
-            *(members.check_backup_lock(primary) or [_check_majority(replica_set, later.replica_set)]),
+            *(check_backup_lock(primary) or [_check_majority(replica_set, later.replica_set)]),
             *(() if chosen or not successors else _check_cut_off(replica_set, successors[0])),
             _check_eligible(replica_set, candidates, ready_soon),
             *(_check_candidate(c) for c in candidates if _is_meant_to_take_over(snapshot, c.member)),

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.change.actions.members.long_writes import find_step_down
-from console.change.actions.members.operations import Reconfigure
+from console.change.operations.members.long_writes import find_step_down
+from console.change.operations.members.operations import Reconfigure
 from console.change.values.abridged import Abridged
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_new_primary

@@ -1,1 +1,1 @@
-"""The actions on the service and the size of a node, with their checks, operations and proofs."""
+"""The actions on the service and the size of a node, with their checks."""

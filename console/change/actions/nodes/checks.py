@@ -1,48 +1,27 @@
 """The checks before a node is taken out of service and its service is stopped."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.checks import check_balancer_writable, check_handover
-from console.change.actions.members import stop_checks
-from console.change.actions.members.access_checks import check_database_access, make_access_query
-from console.change.actions.members.fixes import UNREAD_FIX
 from console.change.actions.nodes.service import (
     NodeComponents,
     find_node_components,
-    is_down,
     plan_step_down,
     predict_withdrawals,
 )
-from console.change.actions.nodes.shared_service import check_shared_services
 from console.change.actions.pools.checks import check_backends, check_capacity
-from console.change.actions.pools.down_balancers import find_skipped_balancers
-from console.change.values.abridged import Abridged
+from console.change.operations.balancers.checks import check_balancer_writable, check_handover
+from console.change.operations.members import stop_checks
+from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import ParameterValue
-from console.change.values.plan import Check, Plan, Step, merge_checks
+from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.failed_nodes import is_server_useless
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceState, Snapshot, SuccessState
-from console.cluster.snapshot.inspection import (
-    Inspection,
-    StopFacts,
-    Verification,
-)
-from console.cluster.snapshot.questions import (
-    AccessQuestion,
-    BalancerMachineQuestion,
-    LongWritesQuestion,
-    MachineQuestion,
-    MemberClientsQuestion,
-    Question,
-    StartQuestion,
-    StopQuestion,
-)
 from console.cluster.text import join_names
-from console.values.freshness import NOT_READ_YET_REASON, describe_age
-
-HOST_FIX = "correct this on its host first"
+from console.values.freshness import describe_age
 
 
 def check_stop(
@@ -177,105 +156,4 @@ def check_service_permission(node: Node) -> tuple[Check, ...]:
             expected="yes",
             fix="correct this on its host, or start and stop the service there by hand",
         ).mark_if_unanswered(node.start_stop_denial_reason),
-    )
-
-
-def check_hosts(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
-    """For any steps: they reach the right machine and the right service, which would start with its files.
-
-    They also leave the servers their database. A proved mismatch refuses; what could not be tested is a warning.
-    """
-    yield from check_inspections(snapshot, list_step_inspections(steps), steps)
-    yield from check_database_access(snapshot, steps)
-    yield from check_shared_services(snapshot, steps)
-
-
-def check_inspections(snapshot: Snapshot, questions: Iterable[Question], steps: Sequence[Step]) -> list[Check]:
-    """The results of these tests on the hosts, one for each subject."""
-    checks: list[Check] = []
-    for question in questions:
-        if isinstance(question, AccessQuestion | LongWritesQuestion | MemberClientsQuestion):
-            continue  # their results depend on the steps
-        inspection = snapshot.get_inspection(question)
-        result = _get_test_result(inspection)
-        if isinstance(question, StopQuestion):
-            stays_stopped = all(step.op.started_service != question.node for step in steps)
-            ends_loop = stays_stopped and _keeps_exiting(snapshot, question.node)
-            checks += _check_stop_facts(inspection, ends_loop=ends_loop)
-        elif result and isinstance(question, StartQuestion):
-            checks.append(_check_configuration(question.node, result))
-        elif result:
-            checks.append(_check_verification(f"machine of {question.node}", result, "its own"))
-        if inspection.site_certificate:
-            checks.append(_check_site_certificate(snapshot, question.node, inspection.site_certificate, steps))
-    return merge_checks((), checks)
-
-
-def _check_site_certificate(snapshot: Snapshot, name: str, result: Verification, steps: Sequence[Step]) -> Check:
-    """A stop without a start loads nothing, and may be the way around a fault.
-
-    A reload reaches clients at once and has no rollback, so only a repair goes on after a test without an answer.
-    """
-    check = _check_verification(f"certificate of {name}", result, "accepted by clients")
-    is_reloaded = any(step.op.reloaded_service == name for step in steps)
-    if is_reloaded and result.is_unanswered and not snapshot.availability.requests.is_failing:
-        return replace(check, is_warning_only=False, fix="try again, or use the runbook balancer-reload")
-    is_loaded = any(name in (step.op.started_service, *step.op.changed_balancers) for step in steps)
-    return check if is_reloaded or is_loaded or check.ok else replace(check, is_warning_only=True)
-
-
-def _get_test_result(inspection: Inspection) -> Verification | None:
-    """Before the first read it is unknown whether there is anything to test; screens and runs wait for that read."""
-    if inspection.problem in ("", NOT_READ_YET_REASON):
-        return inspection.verification
-    return Verification(None, inspection.problem)
-
-
-def _keeps_exiting(snapshot: Snapshot, name: str) -> bool:
-    """It is in a restart loop, also at a moment when its service runs."""
-    node = snapshot.find_node(name)
-    return bool(node and (node.is_in_restart_loop or (node.automatic_restart and is_down(snapshot, name))))
-
-
-def _check_stop_facts(inspection: Inspection, *, ends_loop: bool) -> Iterator[Check]:
-    """A service that already fails at each start loses nothing by a stop, so its configuration is only a warning."""
-    name = inspection.request.member
-    unread = Verification(None, inspection.problem)
-    facts = inspection.stop or StopFacts(process=unread, configuration=unread)
-    yield _check_verification(f"process of {name}", facts.process, "run by its service")
-    if facts.configuration:
-        check = _check_configuration(name, facts.configuration)
-        yield replace(check, is_warning_only=True) if ends_loop else check
-
-
-def _check_configuration(name: str, result: Verification) -> Check:
-    return _check_verification(f"configuration of {name}", result, "usable at the next start")
-
-
-def list_step_inspections(steps: Sequence[Step]) -> Iterator[Question]:
-    """What is asked of the hosts before these steps, each once. The tests of a stop include that of a start."""
-    for node in filter(None, dict.fromkeys(step.op.used_machine for step in steps)):
-        yield MachineQuestion(node)
-    for node in dict.fromkeys(name for step in steps for name in step.op.changed_balancers):
-        yield BalancerMachineQuestion(node)
-    stopped = dict.fromkeys(step.op.stopped_service for step in steps)
-    for node in filter(None, stopped):
-        yield StopQuestion(node)
-    for node in dict.fromkeys(step.op.started_service or step.op.reloaded_service for step in steps):
-        if node and node not in stopped:
-            yield StartQuestion(node)
-    if query := make_access_query(steps):
-        yield AccessQuestion(query=query)
-
-
-def _check_verification(name: str, result: Verification, expected: str) -> Check:
-    is_unchecked = result.is_passed is None
-    is_ok = bool(result.is_passed) and not result.fix
-    return Check(
-        name=name,
-        ok=is_ok,
-        actual=f"not checked: {result.detail}" if is_unchecked else result.detail,
-        expected=Abridged(expected) if is_unchecked else expected,
-        fix=result.fix or (HOST_FIX if result.is_passed is False else ""),
-        is_warning_only=not is_ok and result.is_passed is not False,
     )

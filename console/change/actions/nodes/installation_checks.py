@@ -23,7 +23,6 @@ NO_SSH_ACCESS_REASON = "the cluster file gives no SSH access to it"
 NO_APPLICATION_FIX = "add [application] to the cluster file"
 NO_VERSION_FIX = "set `version_file` in [application]"
 SAME_ON_ALL_SERVERS_TEXT = "the same on all servers"
-EFFECTS_THAT_ADD_TRAFFIC = (Effect.READY, Effect.ADD, Effect.START)
 
 
 def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInstances) -> Plan:
@@ -68,7 +67,7 @@ def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
 
 def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:
     if plan.effect is not Effect.START:
-        return plan.effect in EFFECTS_THAT_ADD_TRAFFIC
+        return plan.effect.adds_traffic
     server = snapshot.find_app_server(plan.target)
     return bool(server and plan.steps and (plan.hold or Admin.READY in server.admin_states))
 

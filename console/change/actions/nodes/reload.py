@@ -5,17 +5,18 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.actions.balancers import handover
-from console.change.actions.balancers.checks import check_balancer_writable, check_handover, find_balancer
 from console.change.actions.balancers.detour import add_detour
-from console.change.actions.balancers.operations import ReloadBalancer, RestorePools, get_worker_id
-from console.change.actions.balancers.pool_state import list_disabled_servers, make_balancer_view
-from console.change.actions.balancers.proofs import BalancerReloaded
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.service import find_node
 from console.change.actions.pools.checks import check_health
-from console.change.actions.pools.configuration_operations import LineEdit
-from console.change.actions.pools.operations import BackendServer
 from console.change.actions.pools.persist import make_write_step
+from console.change.operations.balancers.checks import check_balancer_writable, check_handover, find_balancer
+from console.change.operations.balancers.failover import can_hand_over_addresses
+from console.change.operations.balancers.operations import ReloadBalancer, RestorePools, get_worker_id
+from console.change.operations.balancers.pool_state import list_disabled_servers, make_balancer_view
+from console.change.operations.balancers.proofs import BalancerReloaded
+from console.change.operations.pools.configuration_operations import LineEdit
+from console.change.operations.pools.operations import BackendServer
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
@@ -110,7 +111,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
     if own and own.is_known and not own.held_addresses:
         return replace(plan, state_fingerprint=handover.make_state_fingerprint(snapshot, name))
     fix = f"allow this console to write the configuration of {name}, as for --persist"
-    if own and handover.can_hand_over_addresses(snapshot, own):
+    if own and can_hand_over_addresses(snapshot, own):
         first_steps = handover.make_address_release_steps(snapshot, own)
         return replace(
             plan,

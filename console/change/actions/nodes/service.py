@@ -11,21 +11,23 @@ from typing import Any
 from msgspec.structs import replace
 
 from console.change.actions.balancers import handover as addresses
-from console.change.actions.balancers.proofs import BalancerUp, OtherBalancersCanServe
-from console.change.actions.members import step_down, stop_checks
-from console.change.actions.members.elections import KEEP_AWAY_PARAMETER
-from console.change.actions.members.long_writes import LONG_WRITES_PARAMETER
-from console.change.actions.nodes.operations import StartOrStopService
-from console.change.actions.nodes.proofs import (
+from console.change.actions.members import step_down
+from console.change.actions.pools import drain
+from console.change.actions.pools import servers as pool
+from console.change.operations.balancers.proofs import BalancerUp, OtherBalancersCanServe
+from console.change.operations.members import stop_checks
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
+from console.change.operations.members.long_writes import LONG_WRITES_PARAMETER
+from console.change.operations.nodes.node_state import is_down, list_running_peers
+from console.change.operations.nodes.operations import StartOrStopService
+from console.change.operations.nodes.proofs import (
     HasServiceState,
     MemberCanStop,
     MemberCaughtUp,
     MemberRejoined,
     ServerHealthy,
 )
-from console.change.actions.pools import drain
-from console.change.actions.pools import servers as pool
-from console.change.actions.pools.proofs import HasAdminState
+from console.change.operations.pools.proofs import HasAdminState
 from console.change.values.abridged import Abridged
 from console.change.values.action import Parameter, ParameterValue
 from console.change.values.operation import Wait
@@ -35,11 +37,9 @@ from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_in_maint
 from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, find_worst_impact
 from console.cluster.fault_tolerance.worsening import assess_member_change, assess_server_change
-from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.routing.virtual_addresses import find_failover_status
-from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Member, Node, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
-from console.cluster.snapshot.services import is_service_stopped, list_service_peers
 from console.cluster.text import join_names
 from console.values.duration import Duration
 from console.values.immutable import Immutable
@@ -100,15 +100,6 @@ def can_redirect_traffic(snapshot: Snapshot, node: Node) -> bool:
     )
 
 
-def is_down(snapshot: Snapshot, name: str) -> bool:
-    """It is seen to be down as an application server, a load balancer or a member."""
-    member = snapshot.find_member(name)
-    roles = (snapshot.find_app_server(name), snapshot.find_balancer(name), member)
-    return any(role and role.health is Health.DOWN for role in roles) or (
-        member is not None and is_unreachable_by_all(member)
-    )
-
-
 def find_node(snapshot: Snapshot, name: str) -> Node:
     """The node with this name. Raises PlanError with the closest name."""
     node = snapshot.find_node(name)
@@ -125,11 +116,6 @@ def find_node_components(snapshot: Snapshot, name: str) -> NodeComponents:
         raise PlanError(f"{name} is a load balancer: stopping it would disconnect its clients. {fix}")
     peers = tuple(_make_components(snapshot, peer) for peer in list_running_peers(snapshot, name))
     return replace(_make_components(snapshot, node), peers=peers)
-
-
-def list_running_peers(snapshot: Snapshot, name: str) -> list[Node]:
-    """The other nodes that its stop would interrupt; unknown counts as running."""
-    return [peer for peer in list_service_peers(snapshot.nodes, name) if not is_service_stopped(snapshot.nodes, peer)]
 
 
 def _make_components(snapshot: Snapshot, node: Node) -> NodeComponents:

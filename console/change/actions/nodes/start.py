@@ -5,16 +5,18 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.actions.balancers.handover import MISSING_SERVERS_NOTE, add_steps_around_start
-from console.change.actions.balancers.proofs import BalancerUp
 from console.change.actions.members.elections import announce_takeover
 from console.change.actions.nodes.checks import check_service
-from console.change.actions.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
-from console.change.actions.nodes.service import START_TIMEOUT_S, can_redirect_traffic, is_down, make_start_step
+from console.change.actions.nodes.service import START_TIMEOUT_S, can_redirect_traffic, make_start_step
 from console.change.actions.nodes.start_checks import NodeToStart, check_start, find_node_to_start
 from console.change.actions.pools import ready, reload
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.operations.balancers.proofs import BalancerUp
+from console.change.operations.nodes.node_state import is_down
+from console.change.operations.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
+from console.change.operations.pools.operations import to_backend_server
 from console.change.values.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
@@ -122,7 +124,7 @@ def _plan_node(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, 
     if roles.connection_failure and (proof := _make_health_proof(roles)):
         start_steps = (_make_health_step(proof, float(parameters["deadline"])),)
     entries = roles.app_server.entries if roles.app_server else ()
-    admin_states = ((str(pool.to_backend_server(entry)), str(entry.admin)) for entry in entries)
+    admin_states = ((str(to_backend_server(entry)), str(entry.admin)) for entry in entries)
     return Plan(
         title=f"Start {target}",
         checks=tuple(check_start(snapshot, roles)),

@@ -2,13 +2,14 @@
 
 from collections.abc import Mapping
 
-from console.change.actions.balancers.checks import check_handover
 from console.change.actions.balancers.handover import make_address_release_steps
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
 from console.change.actions.pools import reload
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.operations.balancers.checks import check_handover
+from console.change.operations.nodes.node_state import is_down
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Plan, PlannedHold
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
@@ -63,7 +64,7 @@ def _describe_other_roles(snapshot: Snapshot, target: str) -> tuple[str, ...]:
     machine = find_shared_machine(snapshot.nodes, target)
     stopped = list_service_nodes(snapshot.nodes, target)
     others = (node.name for node in machine.nodes if node.name not in stopped) if machine else ()
-    if running := [name for name in others if not service.is_down(snapshot, name)]:
+    if running := [name for name in others if not is_down(snapshot, name)]:
         return (f"This does not stop {join_names(running)} on the same machine: do not reboot it yet.",)
     return ()
 

@@ -1,1 +1,1 @@
-"""The actions on the pools of the load balancers, with their checks, operations and proofs."""
+"""The actions on the pools of the load balancers, with their checks."""

@@ -9,11 +9,12 @@ from msgspec.structs import replace
 
 from console.change.actions.pools import persist, ramp
 from console.change.actions.pools import servers as pool
-from console.change.actions.pools.abilities import check_capabilities
 from console.change.actions.pools.checks import check_balancers, check_health
-from console.change.actions.pools.down_balancers import find_skipped_balancers, skip_down_balancers
+from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.model_server import check_equal_settings, copy_settings, find_model
-from console.change.actions.pools.operations import AddServers, BackendServer, ServerSpec
+from console.change.operations.pools.abilities import check_capabilities
+from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec
+from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.simulation import simulate_server_added

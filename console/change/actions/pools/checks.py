@@ -4,9 +4,12 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.down_balancers import find_down_balancers
-from console.change.actions.pools.fixes import describe_access_fix, suggest_more_capacity, suggest_repair
-from console.change.actions.pools.unreachable_balancers import find_unreachable_balancers, warn_of_unreachable_balancer
+from console.change.operations.pools.fixes import describe_access_fix, suggest_more_capacity, suggest_repair
+from console.change.operations.pools.skipped_balancers import find_down_balancers
+from console.change.operations.pools.unreachable_balancers import (
+    find_unreachable_balancers,
+    warn_of_unreachable_balancer,
+)
 from console.change.values.plan import Check
 from console.cluster.fault_tolerance.failed_nodes import may_have_clients
 from console.cluster.replication.reachability import is_seen_up

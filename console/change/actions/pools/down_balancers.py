@@ -4,15 +4,21 @@ That needs a typed confirmation, unless the load balancer is proved down and the
 An unreachable one may still serve clients, so it has further rules in unreachable_balancers.py.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from msgspec.structs import asdict, astuple, replace
+from msgspec.structs import replace
 
-from console.change.actions.pools.operations import BackendServer, update_pool_members
-from console.change.actions.pools.proofs import HasAdminState
-from console.change.actions.pools.unreachable_balancers import (
+from console.change.operations.pools.proofs import HasAdminState
+from console.change.operations.pools.skipped_balancers import (
+    drop_balancers,
+    drop_pools_of_skipped_balancers,
+    find_down_balancers,
+    has_pool_operations,
+    list_used_balancers,
+)
+from console.change.operations.pools.unreachable_balancers import (
     check_no_clients_are_lost,
     find_unreachable_balancers,
     warn_of_unreachable_balancer,
@@ -21,36 +27,13 @@ from console.change.values.action import ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step, merge_checks
 from console.cluster.routing.virtual_addresses import is_served_elsewhere
-from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes, list_service_peers
 from console.cluster.text import inflect, join_names
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import Refused
-from console.values.freshness import is_fresh
-from console.values.immutable import Immutable
 
 PlanFactory = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
-
-
-def find_skipped_balancers(snapshot: Snapshot) -> tuple[str, ...]:
-    """The load balancers that pool changes leave out."""
-    return (*find_down_balancers(snapshot), *(balancer.name for balancer in find_unreachable_balancers(snapshot)))
-
-
-def find_down_balancers(snapshot: Snapshot) -> tuple[str, ...]:
-    """The load balancers that were just seen down; none unless another one is up."""
-    recent = [balancer for balancer in snapshot.balancers if is_fresh(balancer.age_s)]
-    if not any(balancer.health is Health.UP for balancer in recent):
-        return ()
-    return tuple(balancer.name for balancer in recent if balancer.health is Health.DOWN)
-
-
-def drop_pools_of_skipped_balancers(snapshot: Snapshot) -> Snapshot:
-    """The snapshot without the last known entries of skipped load balancers."""
-    skipped = find_skipped_balancers(snapshot)
-    if not skipped:
-        return snapshot
-    return update_pool_members(snapshot, lambda location, entry: None if location.balancer in skipped else entry)
 
 
 def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
@@ -68,7 +51,7 @@ def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
 
 def drop_down_balancers_from_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
     """The plan of an interrupted run without the load balancers that have been lost since it was made."""
-    used = set(_list_balancers(plan.steps))
+    used = set(list_used_balancers(plan.steps))
     target = snapshot.find_node(plan.target)
     peers = list_service_peers(snapshot.nodes, plan.target)
     if target and peers and plan.effect.stops_service and is_service_stopped(snapshot.nodes, target):
@@ -82,15 +65,6 @@ def drop_down_balancers_from_plan(plan: Plan, snapshot: Snapshot, plugins: Plugi
     steps = tuple(_adapt_step(step, (*down, *unreachable), still_skipped, plugins) for step in plan.steps)
     checks = merge_checks(plan.checks, map(warn_of_unreachable_balancer, lost))
     return _mark_skipped(replace(plan, steps=steps, checks=tuple(checks)), down, unreachable)
-
-
-def is_left_out_unread(plan: Plan, balancer: str) -> bool:
-    """Whether its steps omit this load balancer as unreachable. The checks cannot tell, as a resume renews them."""
-    return (f"{balancer} health", "unreachable") in plan.state_fingerprint
-
-
-def has_pool_operations(plan: Plan) -> bool:
-    return any(any(_list_balancers(step.op)) for step in plan.steps)
 
 
 def _add_stop_checks(plan: Plan, snapshot: Snapshot) -> Plan:
@@ -155,7 +129,7 @@ def _mark_step(step: Step, down: tuple[str, ...], unreachable: tuple[str, ...]) 
             unreachable_balancers=tuple(sorted({*step.precondition.unreachable_balancers, *unreachable})),
         )
         return replace(step, precondition=precondition)
-    if step.op.is_wait or not any(_list_balancers(step.op)):
+    if step.op.is_wait or not any(list_used_balancers(step.op)):
         return step
     return replace(step, description=f"{step.description} (without {join_names((*down, *unreachable))})")
 
@@ -178,31 +152,3 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], still_skipped: HasAdminSta
         end_sessions_operation=adapt(step.end_sessions_operation, None),
         command=text,
     )
-
-
-def drop_balancers(part: Any, skipped: Collection[str], substitute: object) -> Any:
-    """An operation or a proof without its skipped entries; the substitute if it has no other."""
-    used = set(_list_balancers(part))
-    if not used:
-        return part
-    if used.issubset(skipped):
-        return substitute
-    kept = {
-        name: tuple(item for item in items if set(_list_balancers(item)).isdisjoint(skipped))
-        for name, items in asdict(part).items()
-        if isinstance(items, tuple)
-    }
-    return replace(part, **kept)
-
-
-def _list_balancers(value: object) -> Iterator[str]:
-    return (entry.balancer for entry in list_backend_servers(value))
-
-
-def list_backend_servers(value: object) -> Iterator[BackendServer]:
-    """Every BackendServer in a part of a plan, at any depth."""
-    if isinstance(value, BackendServer):
-        yield value
-    elif isinstance(value, Immutable | tuple):
-        for part in astuple(value) if isinstance(value, Immutable) else value:
-            yield from list_backend_servers(part)

@@ -9,9 +9,9 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.abilities import keeps_changes_on_reload
-from console.change.actions.pools.configuration_operations import WriteConfigLines
 from console.change.actions.pools.reload import read_configured_state
+from console.change.operations.pools.abilities import keeps_changes_on_reload
+from console.change.operations.pools.configuration_operations import WriteConfigLines
 from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
 from console.change.values.plan import Plan
 from console.cluster.routing.downtime import may_be_in_unread_downtime

@@ -4,11 +4,13 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools import abilities, reload
+from console.change.actions.pools import reload
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.traffic_notes import list_drain_notes
+from console.change.operations.pools import abilities
+from console.change.operations.pools.session_wait import CHOICES_ON_TIMEOUT, make_session_wait_step
+from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, Parameter, ParameterValue, make_deadline_parameters
 from console.change.values.plan import Plan, PlanError, PlannedHold
 from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
@@ -31,7 +33,7 @@ UNTIL_PARAMETER = Parameter(
     is_rare=True,
 )
 DEADLINE_PARAMETERS = make_deadline_parameters(
-    60.0, "How long to wait for sessions to end", "sessions remain", pool.CHOICES_ON_TIMEOUT
+    60.0, "How long to wait for sessions to end", "sessions remain", CHOICES_ON_TIMEOUT
 )
 PARAMETERS = (*DEADLINE_PARAMETERS, UNTIL_PARAMETER)
 
@@ -89,7 +91,7 @@ def _make_drain_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, P
     )
     drained = replace(server, entries=tuple(entry for entry in server.entries if entry not in kept))
     drain_step = pool.make_drain_step(snapshot, server, drained.entries)
-    wait_step = pool.make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]))
+    wait_step = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]))
     return Plan(
         title=f"Drain {target}",
         checks=(

@@ -9,37 +9,11 @@ Invariant: the plan names them beforehand, and the result does not say that no r
 A plan warns where such sessions are known or likely. Otherwise it has a note.
 """
 
-from collections.abc import Iterator
-
 from msgspec.structs import replace
 
-from console.change.actions.pools.operations import (
-    AddServers,
-    DeleteServers,
-    EndSessions,
-    SetAdminState,
-    SetWeights,
-)
-from console.change.actions.pools.proofs import find_pool_member
-from console.change.values.operation import Operation
+from console.change.operations.pools.ended_sessions import SessionEnding, list_session_endings
 from console.change.values.plan import Check, Plan, merge_checks
-from console.cluster.findings.pools import join_backend_names
-from console.cluster.routing.serving import group_by_backend
-from console.cluster.snapshot import Admin, Balancer, Health, PoolMember, Snapshot, sum_sessions
-from console.cluster.text import join_names, pluralize
-from console.values.immutable import Immutable
-
-
-class SessionEnding(Immutable, kw_only=True):
-    """Sessions that a rule of a load balancer ends after one operation."""
-
-    subject: str
-    """The name of its check."""
-    clause: str
-    """What ends which sessions. It fits a plan and a result, because the end can follow the run."""
-    fix: str
-    is_expected: bool
-    """There are such sessions now, or probably."""
+from console.cluster.snapshot import Snapshot
 
 
 def warn_of_ended_sessions(snapshot: Snapshot, plan: Plan) -> Plan:
@@ -49,7 +23,7 @@ def warn_of_ended_sessions(snapshot: Snapshot, plan: Plan) -> Plan:
         return plan
     endings: list[SessionEnding] = []
     for step in plan.steps:
-        endings += _list_endings(snapshot, step.op)
+        endings += list_session_endings(snapshot, step.op)
         if step.op.new_admin_state:
             snapshot = step.op.predict_snapshot(snapshot)
     warnings = [
@@ -63,68 +37,3 @@ def warn_of_ended_sessions(snapshot: Snapshot, plan: Plan) -> Plan:
     if warnings and impact.is_harmless:  # its summary can say that nothing gets worse
         impact = replace(impact, summary=f"it ends open sessions; apart from that, {impact.summary}")
     return replace(plan, checks=tuple(merge_checks(plan.checks, warnings)), notes=(*plan.notes, *notes), impact=impact)
-
-
-def list_ended_sessions(snapshot: Snapshot, op: Operation) -> list[str]:
-    """Clauses for the result of a run, from the cluster just before this operation."""
-    if not isinstance(op, EndSessions):
-        return [ending.clause for ending in _list_endings(snapshot, op) if ending.is_expected]
-    entries = list(filter(None, (find_pool_member(snapshot, entry) for entry in op.backend_servers)))
-    return [f"`end-sessions` has ended {_describe_sessions(entries)}"] if entries else []
-
-
-def _list_endings(snapshot: Snapshot, op: Operation) -> Iterator[SessionEnding]:
-    yield from _list_backup_endings(snapshot, op)
-    is_pool_change = isinstance(op, SetAdminState | SetWeights | AddServers | DeleteServers)
-    for balancer in filter(None, map(snapshot.find_balancer, dict.fromkeys(op.changed_balancers))):
-        is_reloaded = op.reloaded_service == balancer.name or (is_pool_change and balancer.facts.reloads_for_changes)
-        if is_reloaded and balancer.facts.reload_limit:
-            yield _make_reload_ending(snapshot, balancer)
-
-
-def _list_backup_endings(snapshot: Snapshot, op: Operation) -> Iterator[SessionEnding]:
-    """Rule 1. A backup that takes the clients probably has a request in flight, also if the last read has none."""
-    for entry in _list_returning_entries(snapshot, op):
-        if not entry.backup_ending_rule or entry.backup or not entry.weight:
-            continue
-        peers = [peer for _, peer in group_by_backend(snapshot).get((entry.balancer, entry.backend), ())]
-        if not (backups := [peer for peer in peers if peer.backup]):
-            continue
-        takes_clients = {peer.backup for peer in peers if peer.serving} == {True}
-        yield SessionEnding(
-            subject=f"sessions of backups in {join_backend_names([entry])}",
-            clause=f"`{entry.backup_ending_rule}` on {entry.balancer} ends {_describe_sessions(backups)} "
-            f"in {entry.backend} when {entry.server} returns",
-            fix=f"to let them finish, remove that setting and `reload {entry.balancer}` first",
-            is_expected=takes_clients or any(backup.sessions for backup in backups),
-        )
-
-
-def _list_returning_entries(snapshot: Snapshot, op: Operation) -> Iterator[PoolMember]:
-    """The entries that their load balancer will mark as up. A drained one is up already."""
-    if isinstance(op, SetAdminState):
-        opened = (location for location, admin in op.states if admin is not Admin.MAINT)
-        entries = filter(None, (find_pool_member(snapshot, location) for location in opened))
-        yield from (entry for entry in entries if entry.admin is Admin.MAINT)
-    elif op.started_service and (server := snapshot.find_server_of_service(op.started_service)):
-        yield from (entry for entry in server.entries if entry.admin is not Admin.MAINT and entry.check is Health.DOWN)
-
-
-def _make_reload_ending(snapshot: Snapshot, balancer: Balancer) -> SessionEnding:
-    """Rule 2. Where sessions are not counted, the configuration decides whether long ones are likely."""
-    entries = (entry for server in snapshot.app_servers for entry in server.entries if entry.balancer == balancer.name)
-    kinds = {entry.long_connections for entry in entries if entry.long_connections and entry.sessions != 0}
-    connections = f"the {join_names(kinds)} of all servers" if kinds else "any request or connection that outlasts it"
-    return SessionEnding(
-        subject=f"long connections through {balancer.name}",
-        clause=f"`{balancer.facts.reload_limit}` ends {connections} after the reload of {balancer.name}",
-        fix="make sure that their clients reconnect, or choose a quiet time",
-        is_expected=bool(kinds),
-    )
-
-
-def _describe_sessions(entries: list[PoolMember]) -> str:
-    """The number is that of the last read."""
-    total = sum_sessions(entries)
-    sessions = f"about {pluralize(total, 'session')}" if total else "any open sessions"
-    return f"{sessions} of {join_names(entry.server for entry in entries)}"

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.operations import BackendServer, ServerSpec
+from console.change.operations.pools.operations import BackendServer, ServerSpec
 from console.change.values.plan import Check, PlanError
 from console.cluster.identity.address import join_address, split
 from console.cluster.snapshot import AppServer, Backend, PoolMember, Snapshot

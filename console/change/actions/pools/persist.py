@@ -4,9 +4,9 @@ from collections.abc import Callable, Iterable, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.configuration_operations import LineEdit, WriteConfigLines
-from console.change.actions.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
-from console.change.actions.pools.operations import BackendServer
+from console.change.operations.pools.configuration_operations import LineEdit, WriteConfigLines
+from console.change.operations.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
+from console.change.operations.pools.operations import BackendServer
 from console.change.values.action import Parameter, ParameterValue
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.snapshot import Backend, Snapshot, WrittenLine

@@ -2,14 +2,15 @@
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.abilities import can_drain
-from console.change.actions.pools.join_proofs import (
+from console.change.actions.pools.servers import make_admin_state_step
+from console.change.operations.pools.abilities import can_drain
+from console.change.operations.pools.join_proofs import (
     PassesHealthChecks,
     ServerDeleted,
     ServerPresent,
     ServesWithoutErrors,
 )
-from console.change.actions.pools.operations import (
+from console.change.operations.pools.operations import (
     AddServers,
     BackendServer,
     DeleteServers,
@@ -17,8 +18,7 @@ from console.change.actions.pools.operations import (
     SetAdminState,
     SetWeights,
 )
-from console.change.actions.pools.proofs import HasAdminState, format_backends
-from console.change.actions.pools.servers import make_admin_state_step
+from console.change.operations.pools.proofs import HasAdminState, format_backends
 from console.change.values.operation import Operation
 from console.change.values.plan import Step
 from console.cluster.snapshot import Admin, Snapshot

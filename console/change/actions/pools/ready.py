@@ -9,8 +9,8 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.downtime_lines import must_persist_return, tolerate_failed_write
-from console.change.actions.pools.proofs import HasAdminState
-from console.change.actions.pools.traffic_notes import list_return_notes
+from console.change.operations.pools.proofs import HasAdminState
+from console.change.operations.pools.traffic_notes import list_return_notes
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.cluster.fault_tolerance.simulation import simulate_server_ready

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable, Mapping
 
-from console.change.actions.pools import abilities, persist
-from console.change.actions.pools.operations import BackendServer
-from console.change.actions.pools.servers import to_backend_server
+from console.change.actions.pools import persist
+from console.change.operations.pools import abilities
+from console.change.operations.pools.operations import BackendServer, to_backend_server
 from console.change.values.action import ParameterValue
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
 from console.cluster.text import join_names

@@ -4,12 +4,14 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools import abilities, drain, maint, persist
+from console.change.actions.pools import drain, maint, persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.add_server import list_backends_without_server
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.join_proofs import ServerDeleted, ServerPresent
-from console.change.actions.pools.operations import AddServers, DeleteServers, ServerSpec
+from console.change.operations.pools import abilities
+from console.change.operations.pools.join_proofs import ServerDeleted, ServerPresent
+from console.change.operations.pools.operations import AddServers, DeleteServers, ServerSpec, to_backend_server
+from console.change.operations.pools.session_wait import make_session_wait_step
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlannedHold, Step
 from console.cluster.fault_tolerance.simulation import simulate_server_removed
@@ -27,7 +29,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """The steps of maintenance, a wait for remaining sessions, then deletion on all load balancers or on none."""
     server = pool.find_server(snapshot, target)
     maint_plan = maint.make_plan(snapshot, target, {**parameters, persist.PERSIST_PARAMETER.name: persist.NO})
-    wait = pool.make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
+    wait = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
     plan = replace(
         maint_plan,
@@ -58,7 +60,7 @@ def _make_delete_step(server: AppServer) -> Step:
     entries = pool.list_backend_entries(server)
     before = tuple(
         ServerSpec(
-            location=pool.to_backend_server(entry),
+            location=to_backend_server(entry),
             address=entry.address,
             weight=entry.weight,
             options=entry.options,

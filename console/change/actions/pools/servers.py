@@ -5,21 +5,24 @@ from statistics import median_low
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.abilities import can_drain, list_drain_unsupported_notes
-from console.change.actions.pools.operations import AgentStates, BackendServer, EndSessions, SetAdminState
-from console.change.actions.pools.proofs import HasAdminState, ServesTraffic
-from console.change.actions.pools.session_wait import NoSessions
-from console.change.actions.pools.traffic_notes import list_drain_notes
+from console.change.operations.pools.abilities import can_drain, list_drain_unsupported_notes
+from console.change.operations.pools.operations import (
+    AgentStates,
+    BackendServer,
+    SetAdminState,
+    to_backend_server,
+)
+from console.change.operations.pools.proofs import HasAdminState, ServesTraffic
+from console.change.operations.pools.session_wait import (
+    make_session_wait_step,
+)
+from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.abridged import Abridged
 from console.change.values.action import ReverseAction
-from console.change.values.plan import Plan, PlanError, Step, make_wait_step
+from console.change.values.plan import Plan, PlanError, Step
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
-MIN_IDLE_TIME_S = 1.0
-"""How long a server must have no sessions before it counts as drained."""
-CHOICES_ON_TIMEOUT = ("wait", "extend", "end-sessions", "undo")
-"""The possible actions if sessions remain at the deadline."""
 AdminStates = tuple[tuple[BackendServer, Admin], ...]
 
 
@@ -34,11 +37,6 @@ def find_server(snapshot: Snapshot, name: str) -> AppServer:
     if server is None:
         raise PlanError.from_unknown_name("application server", name, [server.name for server in snapshot.app_servers])
     return server
-
-
-def to_backend_server(pool: PoolMember) -> BackendServer:
-    """The load balancer, backend and server name of a pool entry."""
-    return BackendServer(pool.balancer, pool.backend, pool.server)
 
 
 def list_backend_entries(server: AppServer) -> tuple[BackendServer, ...]:
@@ -170,42 +168,6 @@ def make_serving_proof(server: AppServer) -> ServesTraffic:
     disabled = [pool for pool in server.entries_disabled_by_balancer if pool.admin is Admin.READY]
     unchecked = tuple(to_backend_server(pool) for pool in server.entries if not pool.checked or pool in disabled)
     return ServesTraffic(server.name, list_backend_entries(server), unchecked)
-
-
-def make_session_wait_step(
-    snapshot: Snapshot,
-    server: AppServer,
-    pools: Sequence[PoolMember],
-    deadline_s: float,
-    *,
-    last: bool = False,
-    stops: bool = False,
-) -> Step | None:
-    """The step that waits for sessions to end, and asks what to do at the deadline; None without backends.
-
-    The `last` wait is that in maintenance. If the server `stops` next, new requests must also have ended.
-    """
-    if not pools:
-        return None
-    counted = [pool for pool in pools if pool.sessions is not None]
-    endable = tuple(
-        to_backend_server(pool)
-        for pool in counted
-        if (backend := snapshot.find_backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
-    )
-    uncounted = tuple(to_backend_server(pool) for pool in pools if pool.sessions is None)
-    awaited = "requests in flight" if last else "sessions"
-    short = f"wait for its {'requests' if last else 'sessions'} to end"
-    return make_wait_step(
-        Abridged(f"wait until {server.name} has no {awaited}", short),
-        NoSessions(tuple(map(to_backend_server, pools)), uncounted, precedes_stop=stops),
-        deadline_s,
-        stable_for_s=MIN_IDLE_TIME_S,
-        timeout_choices=tuple(
-            choice for choice in CHOICES_ON_TIMEOUT if choice != "end-sessions" or endable or uncounted
-        ),
-        end_sessions_operation=EndSessions(endable) if endable else None,
-    )
 
 
 def find_admin_state_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -6,8 +6,8 @@ from console.change.actions.pools import persist, reload
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.operations import BackendServer, SetWeights
-from console.change.actions.pools.proofs import HasWeight
+from console.change.operations.pools.operations import BackendServer, SetWeights, to_backend_server
+from console.change.operations.pools.proofs import HasWeight
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -46,7 +46,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """In all backends or in none; weight 0 needs another server in service, like a drain."""
     server = pool.find_server(snapshot, target)
     wanted = int(parameters["weight"])
-    before = tuple((pool.to_backend_server(entry), entry.weight) for entry in server.entries)
+    before = tuple((to_backend_server(entry), entry.weight) for entry in server.entries)
     entries = pool.list_backend_entries(server)
     weights = dict.fromkeys(entries, wanted)
     label = str(wanted)

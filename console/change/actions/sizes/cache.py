@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from console.change.actions.sizes.operations import SaveCacheSize, SetCacheSize
-from console.change.actions.sizes.proofs import HasCacheSize, HasStoredCacheSize
+from console.change.operations.sizes.operations import SaveCacheSize, SetCacheSize
+from console.change.operations.sizes.proofs import HasCacheSize, HasStoredCacheSize
 from console.change.values.plan import Check, Step
 from console.cluster.sizing import compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Health, Member, Node, Size, Snapshot

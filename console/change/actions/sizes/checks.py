@@ -4,9 +4,9 @@ from collections.abc import Collection, Iterator
 
 from msgspec.structs import replace
 
-from console.change.actions.members.fixes import UNREAD_FIX
-from console.change.actions.nodes.proofs import format_size
 from console.change.actions.sizes.cache import CacheChange
+from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.nodes.proofs import format_size
 from console.change.values.plan import Check
 from console.change.values.proof import is_outdated
 from console.cluster.sizing import GIB, MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from math import isclose
 
 from console.change.actions.maintenance.checks import check_inspection_succeeded
-from console.change.actions.sizes.operations import GrowStorageLayer
-from console.change.actions.sizes.proofs import HasLayerSize
+from console.change.operations.sizes.operations import GrowStorageLayer
+from console.change.operations.sizes.proofs import HasLayerSize
 from console.change.values.action import CurrentParameterValue
 from console.change.values.plan import Check, PlanError, Step
 from console.cluster.sizing import GIB, MIB

@@ -4,12 +4,9 @@ from collections.abc import Callable, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.members.configuration import check_backup_lock
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
-from console.change.actions.nodes.operations import Resize
-from console.change.actions.nodes.proofs import HasServiceState, NodeHasSize, format_size
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.sizes.cache import (
     CacheChange,
@@ -25,13 +22,16 @@ from console.change.actions.sizes.checks import (
     measure_memory_of_others,
 )
 from console.change.actions.sizes.disk import plan_disk_resize, read_current_disk_size
-from console.change.actions.sizes.proofs import CacheWithinLimit
 from console.change.actions.sizes.workers import (
     check_memory_for_workers,
     grade_fewer_workers,
     list_worker_notes,
     warn_of_worker_reload,
 )
+from console.change.operations.members.member_state import check_backup_lock
+from console.change.operations.nodes.operations import Resize
+from console.change.operations.nodes.proofs import HasServiceState, NodeHasSize, format_size
+from console.change.operations.sizes.proofs import CacheWithinLimit
 from console.change.values.abridged import Abridged
 from console.change.values.action import (
     Action,

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.balancers.checks import check_standby
+from console.change.operations.balancers.checks import check_standby
 from console.change.values.plan import describe_blocking_checks
 from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.snapshot import Health, ProbeFailure

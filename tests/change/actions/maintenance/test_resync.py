@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.data_proofs import MemberResynced
 from console.change.engine.run import Confirmation
+from console.change.operations.maintenance.data_proofs import MemberResynced
 from console.cluster.findings import diagnose
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.snapshot.inspection import DataDirectory, OldDataState

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from console.change.actions.maintenance.versions import check_member_version, check_upgrade_path
-from console.change.actions.members.fixes import UNREAD_FIX
+from console.change.operations.maintenance.versions import check_member_version, check_upgrade_path
+from console.change.operations.members.fixes import UNREAD_FIX
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
 from console.cli.root import root

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
-from console.change.actions.members.operations import Reconfigure
+from console.change.operations.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
+from console.change.operations.members.operations import Reconfigure
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError

@@ -6,10 +6,10 @@ import pytest
 
 from console.change.actions.members.configuration import (
     check_operator_privileges,
-    check_primary,
     check_quorum,
     check_voter_count_is_odd,
 )
+from console.change.operations.members.member_state import check_primary
 from console.cluster.snapshot import Health, ReplicaSet
 from tests.cluster.pictures import calm, primary_lost, with_member
 from tests.cluster.replica_sets import build_set

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.members.operations import ForceReconfigure
+from console.change.operations.members.operations import ForceReconfigure
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade

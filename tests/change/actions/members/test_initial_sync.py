@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.data_proofs import MemberResynced
-from console.change.actions.members.configuration_proofs import MemberSynced
+from console.change.operations.maintenance.data_proofs import MemberResynced
+from console.change.operations.members.configuration_proofs import MemberSynced
 from console.change.values.abridged import abridge
 from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Health, MemberState, ServiceState, Snapshot, SyncPhase, SyncProgress

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.members.configuration_proofs import MemberRemoved
-from console.change.actions.members.operations import Reconfigure
+from console.change.operations.members.configuration_proofs import MemberRemoved
+from console.change.operations.members.operations import Reconfigure
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.configuration import list_member_configs

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.members.configuration_proofs import StaysSecondary
-from console.change.actions.members.operations import Freeze, Reconfigure
+from console.change.operations.members.configuration_proofs import StaysSecondary
+from console.change.operations.members.operations import Freeze, Reconfigure
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Health, MemberState, Snapshot

@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
-from console.change.actions.members.operations import StepDown
 from console.change.actions.members.step_down import PARAMETERS
+from console.change.operations.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
+from console.change.operations.members.operations import StepDown
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.whatif import SafetyGrade

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from console.change.actions.members.configuration import check_config_versions
-from console.change.actions.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
-from console.change.actions.members.operations import Reconfigure, StepDown
 from console.change.actions.members.step_down_to import add_handover_steps, sort_candidates
+from console.change.operations.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
+from console.change.operations.members.operations import Reconfigure, StepDown
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.replication.successors import list_successors

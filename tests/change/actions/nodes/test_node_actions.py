@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 import rfc8785
 
-from console.change.actions.members.operations import StepDown
-from console.change.actions.nodes.operations import Resize, StartOrStopService
-from console.change.actions.nodes.proofs import HasServiceState, MemberCanStop
-from console.change.actions.pools.operations import SetAdminState
+from console.change.operations.members.operations import StepDown
+from console.change.operations.nodes.operations import Resize, StartOrStopService
+from console.change.operations.nodes.proofs import HasServiceState, MemberCanStop
+from console.change.operations.pools.operations import SetAdminState
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait

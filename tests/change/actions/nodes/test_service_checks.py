@@ -8,8 +8,8 @@ from unittest.mock import patch
 import pytest
 
 from console.api import Verification
-from console.change.actions.nodes.operations import StartOrStopService
 from console.change.engine.run import Confirmation
+from console.change.operations.nodes.operations import StartOrStopService
 from console.change.planning.registry import ACTIONS
 from console.change.values.plan import Plan
 from console.session import Session

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.nodes.operations import StartOrStopService
-from console.change.actions.nodes.proofs import MemberRejoined
+from console.change.operations.nodes.operations import StartOrStopService
+from console.change.operations.nodes.proofs import MemberRejoined
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan

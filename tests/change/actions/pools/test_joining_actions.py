@@ -5,15 +5,15 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.pools.abilities import check_capabilities
-from console.change.actions.pools.join_proofs import (
+from console.change.operations.pools.abilities import check_capabilities
+from console.change.operations.pools.join_proofs import (
     PassesHealthChecks,
     ServerDeleted,
     ServerPresent,
     ServesWithoutErrors,
 )
-from console.change.actions.pools.operations import AddServers, DeleteServers, SetAdminState, SetWeights
-from console.change.actions.pools.proofs import HasWeight
+from console.change.operations.pools.operations import AddServers, DeleteServers, SetAdminState, SetWeights
+from console.change.operations.pools.proofs import HasWeight
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError

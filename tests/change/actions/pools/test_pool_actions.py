@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.pools.operations import SetAdminState
+from console.change.operations.pools.operations import SetAdminState
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlanError, Step

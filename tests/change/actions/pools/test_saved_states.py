@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.balancers.operations import RestorePools
-from console.change.actions.balancers.pool_state import DisabledServer
+from console.change.operations.balancers.operations import RestorePools
+from console.change.operations.balancers.pool_state import DisabledServer
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, SavedState, Snapshot

@@ -1,0 +1,1 @@
+"""Operations and proofs for the service and the size of a node."""

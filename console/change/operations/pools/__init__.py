@@ -1,0 +1,1 @@
+"""Operations and proofs for the servers in the pools of the load balancers."""

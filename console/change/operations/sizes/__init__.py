@@ -1,0 +1,1 @@
+"""Operations and proofs for the cache and the storage of a member."""
