@@ -28,7 +28,7 @@ def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot
     for shared in list_virtual_addresses(snapshot) if is_critical else ():
         if tuple(shared.holders) == suspects and len(suspects) == 1:
             [name] = suspects
-            others = join_names((host.node for host in shared.list_possible_steps(name)), "or")
+            others = join_names((host.node for host in shared.list_candidates(name)), "or")
             outlook = f"repair {name}, and start it"
             yield PossibleStep("move-address", name, Need.OPTIONAL, remark=f" to {others}", outlook=outlook)
     primary = snapshot.replica_set.primary
@@ -110,7 +110,7 @@ def list_standbys_to_start(finding: Finding, suspects: tuple[str, ...], snapshot
     down = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.DOWN}
     outlook = f"move-address {holder.name}, if it keeps the address"
     for shared in list_virtual_addresses(snapshot, holder.name):
-        if shared.holders == [holder.name] and not shared.list_possible_steps(without=holder.name):
+        if shared.holders == [holder.name] and not shared.list_candidates(without=holder.name):
             for name in (host.node for host in shared.hosts if host.node in down):
                 yield PossibleStep("start", name, Need.OPTIONAL, outlook=outlook)
 
