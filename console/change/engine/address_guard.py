@@ -16,10 +16,9 @@ from contextlib import asynccontextmanager
 
 from console.change.engine.move_watch import MoveWatch
 from console.change.engine.state_keeper import StateKeeper
-from console.change.operations.balancers.failover import check_rejoin, explain_missing_detour
+from console.change.operations.balancers.failover import explain_missing_detour
 from console.change.operations.balancers.operations import StartOrStopFailoverService
 from console.change.operations.balancers.proofs import FailoverServiceInState
-from console.change.values.evaluation import evaluate_checks
 from console.change.values.operation import Operation
 from console.change.values.plan import Step
 from console.change.values.proof import ProofResult, is_outdated
@@ -52,10 +51,9 @@ class AddressGuard:
 
     async def find_rejoin_problem(self, op: Operation) -> str:
         """Rule 1. While clients fail after a move, there is no time for it, and the former holder has just worked."""
-        if not isinstance(op, StartOrStopFailoverService) or op.verb != "start" or self.failure:
+        if not op.started_failover or self.failure:
             return ""
-        snapshot = await self._poller.read_standbys()
-        return evaluate_checks(check_rejoin(snapshot, op.node, op.pool_restore), success="").message
+        return op.find_rejoin_problem(await self._poller.read_standbys())
 
     @asynccontextmanager
     async def watch_step(self, step: Step) -> AsyncIterator[None]:
@@ -82,9 +80,10 @@ class AddressGuard:
 
     async def bring_addresses_back(self, number: int, undo: Operation) -> str:
         """Rule 3, after the rollback has been sent. Returns what is not as before the step. Raises LockLost."""
-        if not (self._watch and self.failure and isinstance(undo, StartOrStopFailoverService)):
+        node = undo.started_failover or undo.stopped_failover
+        if not (self._watch and self.failure and node):
             return ""
-        own = find_failover_status(self._watch.before, undo.node)
+        own = find_failover_status(self._watch.before, node)
         if own is None or not own.held_addresses:
             return ""
         began_s = time.monotonic()
@@ -100,11 +99,12 @@ class AddressGuard:
         return "; ".join(problems)
 
     def _make_watch(self, step: Step) -> MoveWatch | None:
-        if not isinstance(op := step.op, StartOrStopFailoverService) or step.undo is None:
+        op = step.op
+        if not op.moves_virtual_address or step.undo is None:
             return None
-        if op.verb == "start":
-            return MoveWatch(self._poller, joining_node=op.node)
-        own = find_failover_status(self._poller.snapshot(), op.node)
+        if op.started_failover:
+            return MoveWatch(self._poller, joining_node=op.started_failover)
+        own = find_failover_status(self._poller.snapshot(), op.stopped_failover)
         return MoveWatch(self._poller) if own and own.held_addresses else None
 
     def _holds_again(self, before: FailoverStatus, began_s: float) -> bool:

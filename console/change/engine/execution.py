@@ -18,7 +18,6 @@ from console.change.engine.run import Run, RunRefused
 from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
 from console.change.journal import JournalError, events
-from console.change.operations.nodes.operations import Resize
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import ACTIONS
 from console.change.sharing.content import PlanInput
@@ -114,7 +113,7 @@ def _suggest_repair(snapshot: Snapshot, plan: Plan) -> str:
 
 
 def _list_reads_for_proofs(plan: Plan) -> ExtraReads:
-    changes_size = plan.effect is Effect.RESIZE or any(isinstance(step.op, Resize) for step in plan.steps)
+    changes_size = plan.effect is Effect.RESIZE or any(step.op.changes_size for step in plan.steps)
     return ExtraReads.SIZE if changes_size else ExtraReads.NONE
 
 

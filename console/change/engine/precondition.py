@@ -10,7 +10,6 @@ from console.change.engine.recovery_plan import list_rollback_steps
 from console.change.engine.run import Run
 from console.change.engine.service_guard import ServiceGuard
 from console.change.journal import events
-from console.change.operations.members.operations import Freeze
 from console.change.operations.members.other_members import describe_foreign_change
 from console.change.operations.nodes.host_checks import check_hosts, list_step_inspections
 from console.change.planning.judgement import has_impact_ahead, judge_operations
@@ -75,7 +74,7 @@ class StepGate:
         """A freeze that an earlier step has ended cannot be read back, and its record stays until the run ends."""
         snapshot = self._cluster.poller.snapshot()
         for step in self._run.plan.steps[: number - 1]:
-            if isinstance(step.op, Freeze):
+            if step.op.has_unreadable_effect:
                 snapshot = step.op.predict_snapshot(snapshot)
         return snapshot
 

@@ -12,7 +12,6 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.record import format_user_at_host
 from console.change.operations.members.keep_away import is_keep_away_requested
-from console.change.operations.members.operations import Reconfigure
 from console.change.values.plan import Plan
 from console.cluster.snapshot.cluster import PriorityHold
 from console.ports.capabilities import supports
@@ -77,9 +76,11 @@ async def _delete_holds(store: PriorityHoldStore, lock: ClusterLock, holds: Iter
 
 def _find_priority_changes(plan: Plan) -> dict[str, tuple[float, float]]:
     """The priorities before and after the whole plan, by address, where they differ; a removed member has 0."""
-    operations = [step.op for step in plan.steps if isinstance(step.op, Reconfigure)]
-    if not operations:
+    changes = [change for step in plan.steps if (change := step.op.configuration_change)]
+    if not changes:
         return {}
-    final = {member.address: member.priority for member in operations[-1].after}
-    pairs = {member.address: (member.priority, final.get(member.address, 0.0)) for member in operations[0].before}
+    first, _ = changes[0]
+    _, last = changes[-1]
+    final = {member.address: member.priority for member in last}
+    pairs = {member.address: (member.priority, final.get(member.address, 0.0)) for member in first}
     return {address: (before, after) for address, (before, after) in pairs.items() if before != after}

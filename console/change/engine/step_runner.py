@@ -11,7 +11,6 @@ from collections.abc import Container
 from contextlib import AbstractAsyncContextManager
 from functools import partial, reduce
 from math import inf
-from typing import TypeGuard
 
 from msgspec.structs import replace
 
@@ -38,7 +37,6 @@ from console.change.engine.wait_progress import WaitProgress
 from console.change.engine.way_out import suggest_way_out
 from console.change.journal import events
 from console.change.operations.balancers.failover import estimate_election_s
-from console.change.operations.balancers.operations import StartOrStopFailoverService
 from console.change.operations.members.long_writes import CUT_OFF
 from console.change.operations.nodes.failed_start import ServiceExitDetector, read_log_tail
 from console.change.operations.nodes.proofs import HasServiceState
@@ -446,7 +444,7 @@ class StepRunner:
         progress = WaitProgress(self._run, number)
         prove = partial(self._prove, number, step, reader, progress)
         result = await (self._copy.wait(prove, reader, progress) if step.proof.waits_for_copy else prove())
-        if _is_rejoin(step.op):
+        if step.op.started_failover:
             self._clients.note_change()
         if reader.service_exited:
             self._run.has_service_exited = True
@@ -605,8 +603,8 @@ class StepRunner:
                 )
                 break
             report.add_result(number, result)
-            if is_requested and result.is_satisfied and _is_rejoin(step.undo):
-                await asyncio.sleep(estimate_election_s(self._cluster.poller.snapshot(), step.undo.node))
+            if is_requested and result.is_satisfied and step.undo.started_failover:
+                await asyncio.sleep(estimate_election_s(self._cluster.poller.snapshot(), step.undo.started_failover))
                 self._clients.note_change()
             if not result.is_satisfied and step.undo_failure_stops_rollback:
                 report.add_remaining_steps(number - 1)  # a server that does not start must not get traffic again
@@ -685,8 +683,3 @@ class StepRunner:
 
 def _is_satisfied(result: ProofResult) -> bool:
     return result.is_satisfied
-
-
-def _is_rejoin(operation: Operation) -> TypeGuard[StartOrStopFailoverService]:
-    """The address moves some seconds later. Until then, the answers are those of the former holder."""
-    return isinstance(operation, StartOrStopFailoverService) and operation.verb == "start"

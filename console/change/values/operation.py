@@ -6,6 +6,7 @@ from typing import ClassVar
 from msgspec.structs import astuple
 
 from console.change.values.proof import Proof
+from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Admin, Snapshot
 from console.instances.plugin_instances import PluginInstances
 from console.values.immutable import Immutable
@@ -21,6 +22,10 @@ class Operation:
     """It changes nothing, so a stop may end its step at any time."""
     moves_primary: ClassVar[bool] = False
     moves_virtual_address: ClassVar[bool] = False
+    changes_size: ClassVar[bool] = False
+    """It changes the size of a node, which is only read while a run needs it."""
+    has_unreadable_effect: ClassVar[bool] = False
+    """No read shows its effect, so the later steps of its run are judged with its prediction."""
 
     def __init_subclass__(cls) -> None:
         required = ("apply", "causes_election", "format_command", "predict_snapshot")
@@ -55,6 +60,16 @@ class Operation:
         return ""
 
     @property
+    def started_failover(self) -> str:
+        """The node that it allows to take virtual addresses again, if any."""
+        return ""
+
+    @property
+    def stopped_failover(self) -> str:
+        """The node that it makes give up its virtual addresses, if any."""
+        return ""
+
+    @property
     def used_machine(self) -> str:
         """The node on whose machine it runs commands, if any."""
         return self.started_service or self.stopped_service or self.reloaded_service
@@ -70,9 +85,18 @@ class Operation:
         return None
 
     @property
+    def configuration_change(self) -> tuple[MemberConfigs, MemberConfigs] | None:
+        """The members before and after it, if it asks the Primary for a new configuration."""
+        return None
+
+    @property
     def interrupts_service(self) -> bool:
         """Whether a node gives up its work by it, so that others must take over."""
-        return self.moves_primary or bool(self.stopped_service)
+        return self.moves_primary or bool(self.stopped_service or self.stopped_failover)
+
+    def find_rejoin_problem(self, snapshot: Snapshot) -> str:
+        """Why the node in `started_failover` must not get clients now; empty if it may."""
+        return ""
 
     def list_cluster_references(self) -> tuple[object, ...]:
         """Its values that a console must see in the cluster itself before it takes over a run with it."""

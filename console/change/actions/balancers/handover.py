@@ -12,12 +12,8 @@ from console.change.operations.balancers.checks import (
     list_successor_balancers,
     may_peer_serve,
 )
-from console.change.operations.balancers.failover import (
-    can_hand_over_addresses,
-    check_rejoin,
-    estimate_election_s,
-)
-from console.change.operations.balancers.operations import RestorePools, StartOrStopFailoverService
+from console.change.operations.balancers.failover import can_hand_over_addresses, estimate_election_s
+from console.change.operations.balancers.operations import RestorePools, StartOrStopFailoverService, check_rejoin
 from console.change.operations.balancers.pool_state import (
     find_reenabled_server,
     list_disabled_servers,

@@ -1,21 +1,10 @@
-"""Whether a host can give up its virtual addresses or take part in their election again, and how long that takes."""
-
-from collections.abc import Iterator
+"""Whether a host can give up its virtual addresses, and how long their election takes."""
 
 from console.change.operations.balancers.checks import (
     check_handover,
-    check_standby,
     list_successor_balancers,
-    may_peer_serve,
-)
-from console.change.operations.balancers.operations import RestorePools
-from console.change.operations.balancers.pool_state import (
-    explain_balancer_not_ready,
-    list_restore_operations,
-    make_balancer_view,
 )
 from console.change.values.evaluation import evaluate_checks
-from console.change.values.plan import Check
 from console.cluster.routing.virtual_addresses import (
     find_failover_status,
     list_virtual_addresses,
@@ -29,16 +18,6 @@ VRRP_ELECTION_INTERVAL_COUNT = 5
 
 def can_hand_over_addresses(snapshot: Snapshot, own: FailoverStatus) -> bool:
     return not any(check.is_blocking for check in check_handover(snapshot, own))
-
-
-def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) -> Iterator[Check]:
-    """It may take addresses again. While its pools are still to be restored, that may end a fault."""
-    if restore:
-        views = make_balancer_view(snapshot, name), make_balancer_view(snapshot, restore.source_balancer)
-        if explain_balancer_not_ready(*views) and list_restore_operations(*views, restore.disabled_servers):
-            return
-    if list_successor_balancers(snapshot, name) or may_peer_serve(snapshot, name):
-        yield from check_standby(snapshot, name)
 
 
 def estimate_election_s(snapshot: Snapshot, name: str) -> float:

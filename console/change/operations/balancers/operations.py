@@ -1,17 +1,25 @@
 """Changes of one load balancer as a whole."""
 
+from collections.abc import Iterator
 from functools import partial, reduce
 
 from msgspec import field
 from msgspec.structs import replace
 
+from console.change.operations.balancers.checks import (
+    check_standby,
+    list_successor_balancers,
+    may_peer_serve,
+)
 from console.change.operations.balancers.pool_state import (
     DisabledServer,
     explain_balancer_not_ready,
     list_restore_operations,
     make_balancer_view,
 )
+from console.change.values.evaluation import evaluate_checks
 from console.change.values.operation import Operation
+from console.change.values.plan import Check
 from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.simulation import replace_named
 from console.cluster.routing.virtual_addresses import find_failover_status, list_virtual_addresses
@@ -95,8 +103,12 @@ class StartOrStopFailoverService(Immutable, Operation, tag="ControlFailover"):
     """For a rollback, which has no precondition: it is refused unless the load balancer can serve after this."""
 
     @property
-    def interrupts_service(self) -> bool:
-        return self.verb == "stop"
+    def started_failover(self) -> str:
+        return self.node if self.verb == "start" else ""
+
+    @property
+    def stopped_failover(self) -> str:
+        return self.node if self.verb == "stop" else ""
 
     @property
     def used_machine(self) -> str:
@@ -137,6 +149,9 @@ class StartOrStopFailoverService(Immutable, Operation, tag="ControlFailover"):
         for address in own.addresses:
             snapshot = _predict_election(snapshot, address)
         return snapshot
+
+    def find_rejoin_problem(self, snapshot: Snapshot) -> str:
+        return evaluate_checks(check_rejoin(snapshot, self.node, self.pool_restore), success="").message
 
     def make_recheck_proof(self, proof: Proof) -> None:
         return None
@@ -208,3 +223,13 @@ def _predict_election(snapshot: Snapshot, address: str) -> Snapshot:
 
 def _with_host(snapshot: Snapshot, host: FailoverStatus) -> Snapshot:
     return replace(snapshot, balancers=replace_named(snapshot.balancers, host.node, failover=host))
+
+
+def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) -> Iterator[Check]:
+    """It may take addresses again. While its pools are still to be restored, that may end a fault."""
+    if restore:
+        views = make_balancer_view(snapshot, name), make_balancer_view(snapshot, restore.source_balancer)
+        if explain_balancer_not_ready(*views) and list_restore_operations(*views, restore.disabled_servers):
+            return
+    if list_successor_balancers(snapshot, name) or may_peer_serve(snapshot, name):
+        yield from check_standby(snapshot, name)

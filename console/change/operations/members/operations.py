@@ -90,6 +90,10 @@ class Reconfigure(Immutable, _ConfigurationChange, Operation, tag="Reconfigure")
     best_effort: bool = field(name="thorough", default=False)
     """Change only the members that are still as expected and keep the others; for a rollback."""
 
+    @property
+    def configuration_change(self) -> tuple[MemberConfigs, MemberConfigs]:
+        return self.before, self.after
+
     async def apply(self, plugins: PluginInstances) -> None:
         """Send nothing if the configuration already has these members."""
         plugin = plugins.require_capability(Reconfigures)
@@ -118,6 +122,7 @@ class Freeze(Immutable, Operation, tag="Freeze"):
     """Prevent a secondary from seeking election; 0 seconds ends the freeze."""
 
     causes_election = False
+    has_unreadable_effect = True
     address: str
     seconds: int
 

@@ -44,6 +44,7 @@ class Resize(Immutable, Operation, tag="Resize"):
     """Change the size of a node; values that are None stay unchanged."""
 
     causes_election = False
+    changes_size = True
     node: str
     size: Size
 
