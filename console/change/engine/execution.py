@@ -15,8 +15,9 @@ from console.change.engine.preflight import check_new_run
 from console.change.engine.priority_holds import begin_priority_hold
 from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.engine.run import Run, RunRefused
+from console.change.engine.run_ender import CHECK_CLUSTER_HINT
 from console.change.engine.saved_states import settle_state_files
-from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
+from console.change.engine.step_runner import StepRunner
 from console.change.journal import JournalError, events
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import ACTIONS
@@ -68,16 +69,16 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                     outcome, message = await runner.run(step)
                 if outcome is Outcome.FAILED or (outcome is Outcome.DONE and mode is RunMode.ROLL_BACK):
                     message += await withdraw_holds(run, cluster, lock)
-                if outcome is Outcome.DONE or runner.are_all_steps_kept:
+                if outcome is Outcome.DONE or runner.ender.are_all_steps_kept:
                     message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
                     message += await settle_state_files(run, cluster, lock)
                     if mode is not RunMode.ROLL_BACK:
                         message += await clear_spare_flag(run)
                         note = describe_remaining_clients(run.plan, cluster.poller.snapshot())
                         run.remaining_clients_note = note if outcome is Outcome.DONE else ""
-                elif runner.has_taken_detour:
+                elif runner.ender.has_taken_detour:
                     message += await record_maintenance_holds(run, cluster, lock, rolled_back=False)
-                elif runner.failure and (advice := _suggest_repair(cluster.poller.snapshot(), run.plan)):
+                elif runner.ender.failure and (advice := _suggest_repair(cluster.poller.snapshot(), run.plan)):
                     message = join_sentences(message, advice)
     except (RunRefused, PlanError, RunTakenOver) as refusal:
         outcome = Outcome.REFUSED
@@ -85,7 +86,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end
         changed = started and (runner.has_sent_operation or mode is not RunMode.START)
         outcome, problem = _classify_error(error, started, changed)
-        earlier = message or runner.failure
+        earlier = message or runner.ender.failure
         message = join_sentences(earlier, f"Then: {problem}") if earlier else problem
     try:
         return await _record_end(run, cluster, outcome, runner.primary_drain.add_cut_off_writes(message))

@@ -9,6 +9,9 @@ from console.cluster.snapshot import Snapshot
 from console.polling.inspector import VERIFICATION_READ_INTERVAL_S
 from console.ports.secrets import hide_secrets
 
+POLL_DELAY_AFTER_REFUSAL_S = 1.0
+"""Age that data must exceed after a refused operation: an earlier poll may still show the state before it."""
+
 
 class ProofEvaluator:
     """The repeated evaluation of one proof, on data read after `began_s` only."""
@@ -47,3 +50,7 @@ class ProofEvaluator:
             self.service_exited = True
             return ProofResult(False, hide_secrets(failure, self._cluster.secrets), is_permanent_failure=True)
         return result
+
+
+def is_satisfied(result: ProofResult) -> bool:
+    return result.is_satisfied

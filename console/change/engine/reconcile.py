@@ -62,6 +62,11 @@ def prevents_rollback(plan: Plan, step: Step) -> bool:
     return step.undo is None and not step.op.is_wait and not is_step_down_before_stop(plan, step)
 
 
+def can_roll_back(plan: Plan, last: int) -> bool:
+    """Whether the steps up to this one allow a rollback."""
+    return not any(prevents_rollback(plan, step) for step in plan.steps[:last])
+
+
 def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str:
     """Why the run cannot be rolled back; empty when it can."""
     for seen in observations:

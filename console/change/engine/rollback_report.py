@@ -2,6 +2,8 @@
 
 from functools import reduce
 
+from console.change.engine.reconcile import can_roll_back
+from console.change.engine.run import Run
 from console.change.values.events import join_sentences
 from console.change.values.plan import Plan
 from console.change.values.proof import ProofResult
@@ -71,6 +73,12 @@ def describe_changes(plan: Plan, last: int) -> str:
     """The steps up to this one that change something."""
     numbers = [number for number, step in enumerate(plan.steps[:last], 1) if not step.op.is_wait]
     return _list_steps(plan, numbers) or "no change"
+
+
+def describe_recovery(run: Run, last: int) -> str:
+    """The commands that end the run. A rollback is named only if the steps up to `last` allow one."""
+    resume = f"`watchkeeper journal resume {run.id}` resumes the run"
+    return f"{resume}, `undo {run.id}` rolls it back" if can_roll_back(run.plan, last) else resume
 
 
 def _list_steps(plan: Plan, numbers: list[int]) -> str:

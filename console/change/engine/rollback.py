@@ -1,0 +1,123 @@
+"""Rolls the steps of a run back in reverse order, and proves each rollback."""
+
+import asyncio
+import time
+from collections.abc import Container
+
+from msgspec.structs import replace
+
+from console.change.engine.cluster_lock import LockLost
+from console.change.engine.copy_wait import describe_copy_leftover
+from console.change.engine.live_cluster import LiveCluster
+from console.change.engine.proof_reader import POLL_DELAY_AFTER_REFUSAL_S, ProofEvaluator, is_satisfied
+from console.change.engine.rollback_report import RollbackReport, describe_recovery
+from console.change.engine.run import Run
+from console.change.engine.run_guards import RunGuards
+from console.change.engine.state_keeper import StateKeeper
+from console.change.engine.step_prover import StepProver
+from console.change.journal import events
+from console.change.operations.balancers.failover import estimate_election_s
+from console.change.operations.nodes.proofs import HasServiceState
+from console.change.values.events import EventKind
+from console.change.values.operation import Operation
+from console.change.values.plan import Step
+from console.change.values.proof import ProofResult
+from console.cluster.snapshot import ServiceState
+from console.system.waiting import wait_until
+
+
+class Rollback:
+    """For the steps of one run."""
+
+    def __init__(
+        self, run: Run, cluster: LiveCluster, sender: StateKeeper, guards: RunGuards, prover: StepProver
+    ) -> None:
+        self._run = run
+        self._cluster = cluster
+        self._sender = sender
+        self._guards = guards
+        self._prover = prover
+
+    async def roll_back_all(
+        self, last: int, unapplied: Container[int], *, is_requested: bool = False
+    ) -> RollbackReport:
+        """Roll back this step and all before it. If an operator has requested that, each stop is judged again."""
+        plan = self._run.plan
+        report = RollbackReport(plan, describe_copy_leftover(plan, last, self._cluster.poller.snapshot()))
+        for number in range(last, 0, -1):
+            step = self._run.plan.steps[number - 1]
+            if step.undo is None:
+                if not step.op.is_wait and number not in unapplied:
+                    report.add_final_step(number)
+                continue
+            if step.undo.stopped_service:
+                await self._prover.finish_requests(number)
+            is_judged = is_requested and step.undo.interrupts_service
+            if is_judged and (problem := await self._guards.gate.wait_before_rollback(number)):
+                report.add_remaining_steps(
+                    number, f"step {number} was not rolled back: {problem}", describe_recovery(self._run, number)
+                )
+                break
+            try:
+                result = await self._roll_back_step(number, step, step.undo)
+                if not (result.is_satisfied or is_requested) and number in unapplied and step.op.stopped_service:
+                    result = await self._prove_still_running(step.op.stopped_service, result)
+            except LockLost as lost:
+                report.add_remaining_steps(
+                    number, f"the rollback was stopped by {lost}", describe_recovery(self._run, number)
+                )
+                break
+            report.add_result(number, result)
+            if is_requested and result.is_satisfied and step.undo.started_failover:
+                await asyncio.sleep(estimate_election_s(self._cluster.poller.snapshot(), step.undo.started_failover))
+                self._guards.clients.note_change()
+            if not result.is_satisfied and step.undo_failure_stops_rollback:
+                report.add_remaining_steps(number - 1)  # a server that does not start must not get traffic again
+                break
+        return report
+
+    async def roll_back_one(self, number: int, step: Step) -> ProofResult:
+        """Roll back this step, and leave those before it in effect."""
+        assert step.undo
+        try:
+            return await self._roll_back_step(number, step, step.undo)
+        except LockLost as lost:
+            return ProofResult(False, f"stopped by {lost}")
+
+    async def _roll_back_step(self, number: int, step: Step, undo: Operation) -> ProofResult:
+        """Roll back one step and verify it. Raises LockLost."""
+        if problem := await self._guards.addresses.find_rejoin_problem(undo):
+            return ProofResult(False, problem)
+        description = f"roll back: {step.description}"
+        answer = await self._sender.send(number, undo, description, step.timeout_s, rolls_back=True)
+        began_s = time.monotonic()
+        result = ProofResult(answer.accepted, answer.message)
+        await self._guards.starts.note_answer(number, undo, answer)
+        self._guards.service.tolerate_announced_outage(undo)
+        self._guards.clients.note_change()
+        if not answer.refused and (problem := await self._guards.addresses.bring_addresses_back(number, undo)):
+            result = ProofResult(False, problem)
+        elif step.undo_proof:  # also after a refusal: a node that refused the step itself is unchanged
+            exits = self._guards.starts.exits if undo.started_service else None
+            reader = ProofEvaluator(step.undo_proof, self._cluster, began_s, step.timeout_s, exits)
+
+            def is_hopeless(seen: ProofResult) -> bool:
+                is_recent = not seen.is_data_missing and time.monotonic() - began_s > POLL_DELAY_AFTER_REFUSAL_S
+                return reader.service_exited or (answer.refused and is_recent)
+
+            result = await wait_until(reader.evaluate, step.timeout_s, holds=is_satisfied, stop=is_hopeless)
+            if reader.service_exited:
+                await self._guards.starts.show_log(number)
+            elif answer.refused and not result.is_satisfied:
+                result = replace(result, message=f"{answer.message}; {result.message}")
+        await self._cluster.record(self._run, events.StepUndone(evidence=result.message), step=number)
+        if result.is_satisfied:
+            await self._run.emit(EventKind.UNDONE, number, result.message)
+        return result
+
+    async def _prove_still_running(self, name: str, failure: ProofResult) -> ProofResult:
+        """After a refused stop. A service that has never stopped is unchanged, also if it did not work before."""
+        began_s = time.monotonic()
+        snapshot = await self._cluster.poller.refresh(background=False, nodes=(name,))
+        result = HasServiceState(name, ServiceState.RUNNING).evaluate(snapshot, time.monotonic() - began_s)
+        return result if result.is_satisfied else failure
