@@ -32,7 +32,7 @@ async def test_a_server_is_drained_beside_a_sync_and_leaving_stops_the_sync_run(
             await pilot.press("R")
             await pilot.see("wait for its initial sync")
             await pilot.press("escape", "q")
-            await pilot.see("the sync of db4 goes on")
+            await pilot.see("the sync of db4 continues")
             await pilot.app.stop_runs("quit")
             assert sync.outcome is Outcome.PARTIAL
         finally:

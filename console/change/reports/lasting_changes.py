@@ -68,7 +68,7 @@ def describe_quit_effect(run: Run) -> str:
     if run.outcome is not None:
         return f"{run.plan.title} has ended: {run.outcome}."
     if run.is_in_background:
-        return f"{run.plan.title} is waiting. If you leave, the run stops, but the sync of {run.plan.target} goes on."
+        return f"{run.plan.title} is waiting. If you leave, the run stops, but the sync of {run.plan.target} continues."
     step = f" ({run.plan.steps[run.step - 1].description})" if run.step else ""
     return (
         f"{run.plan.title} is running. If you leave, its current step{step} is completed, or rolled back if it fails; "
