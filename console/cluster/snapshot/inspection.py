@@ -12,6 +12,7 @@ from console.cluster.snapshot.member_clients import MemberClients
 from console.cluster.snapshot.open_writes import OpenWrites
 from console.cluster.snapshot.preparation import Preparation
 from console.values.immutable import Immutable, Uncompared
+from console.values.reason import ReasonCode, classify
 
 
 class RunningOperation(Immutable, kw_only=True):
@@ -272,6 +273,16 @@ class Inspection(Immutable, kw_only=True):
     """The role of the nodes on which the TLS of clients ends."""
     database_access: tuple[DatabaseAccess, ...] = ()
     age_s: Uncompared[float | None] = None
+
+    @property
+    def is_pending(self) -> bool:
+        """Its first read has not ended yet."""
+        return classify(self.problem).code is ReasonCode.NOT_READ
+
+    @property
+    def has_failed(self) -> bool:
+        """It was read, and has a problem."""
+        return bool(self.problem) and not self.is_pending
 
     @property
     def request_key(self) -> str:

@@ -8,7 +8,6 @@ from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_i
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.questions import MachineQuestion
-from console.values.freshness import NOT_READ_YET_REASON
 
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY)
 
@@ -48,8 +47,7 @@ def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, 
     inspection = snapshot.get_inspection(MachineQuestion(member.name))
     result = inspection.verification
     is_doubtful = result is not None and (result.is_assumed or result.is_passed is None)
-    has_failed = inspection.problem not in ("", NOT_READ_YET_REASON)
-    if member.health is Health.UP or not (is_doubtful or has_failed):
+    if member.health is Health.UP or not (is_doubtful or inspection.has_failed):
         return ()
     check = Check(
         name=f"machine of {member.name}",

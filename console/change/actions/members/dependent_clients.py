@@ -12,7 +12,6 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.member_clients import ConnectedClient, MemberClients, OpenRead
 from console.cluster.snapshot.questions import MemberClientsQuestion
 from console.values.duration import format_short_duration
-from console.values.freshness import NOT_READ_YET_REASON
 
 MAX_NAMED_ITEMS = 3
 """The others are only counted."""
@@ -30,7 +29,7 @@ def check_dependent_clients(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
     for question in list_client_questions(plan.steps):
         member = snapshot.find_member(question.node) or snapshot.find_member_of_service(question.node)
         inspection = snapshot.get_inspection(question)
-        if member is None or inspection.problem == NOT_READ_YET_REASON:
+        if member is None or inspection.is_pending:
             continue
         found = inspection.member_clients or MemberClients()
         if found.long_reads and _list_leaving_nodes(plan.steps):  # they survive a step-down

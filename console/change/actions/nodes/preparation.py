@@ -17,7 +17,6 @@ from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation
 from console.cluster.snapshot.questions import MachineQuestion, NewMemberQuestion, NewServerQuestion
 from console.cluster.text import pluralize
-from console.values.freshness import NOT_READ_YET_REASON
 from console.values.reason import ReasonCode, classify
 
 PEERS_BY_ROLE = {"member": "members", "app": "servers"}
@@ -37,7 +36,7 @@ def add_preparation_check(snapshot: Snapshot, plan: Plan, role: str, shell_names
     else:
         found, explained = _compare_server(snapshot, node)
     checks = [check for check in plan.checks if check.ok or check not in explained]
-    if inspection.problem not in ("", NOT_READ_YET_REASON):
+    if inspection.has_failed:
         checks.append(_report_unchecked_settings(node, inspection.problem))
     if found.differences or _lacks_permissions(snapshot, node, role):
         boot_checks = list(check_start_at_boot(snapshot, plan))

@@ -18,7 +18,6 @@ from console.cluster.snapshot.open_writes import OpenWrite, WriteKind
 from console.cluster.snapshot.questions import LongWritesQuestion
 from console.cluster.text import join_names
 from console.values.duration import Duration, format_duration, format_short_duration
-from console.values.freshness import NOT_READ_YET_REASON
 from console.values.immutable import Immutable
 
 ASK = "ask"
@@ -134,7 +133,7 @@ def warn_of_long_writes(snapshot: Snapshot, plan: Plan) -> Plan:
     if step_down is None or primary is None:
         return plan
     inspection = snapshot.get_inspection(LongWritesQuestion(step_down.address))
-    if inspection.problem not in ("", NOT_READ_YET_REASON):
+    if inspection.has_failed:
         check = make_client_warning(f"long writes on {primary.name}", f"not checked: {inspection.problem}")
         return replace(plan, checks=(*plan.checks, check))
     writes = inspection.long_writes.writes if inspection.long_writes else ()

@@ -21,7 +21,6 @@ from console.cluster.snapshot.questions import (
     StartQuestion,
     StopQuestion,
 )
-from console.values.freshness import NOT_READ_YET_REASON
 
 HOST_FIX = "correct this on its host first"
 
@@ -72,7 +71,7 @@ def _check_site_certificate(snapshot: Snapshot, name: str, result: Verification,
 
 def _get_test_result(inspection: Inspection) -> Verification | None:
     """Before the first read it is unknown whether there is anything to test; screens and runs wait for that read."""
-    if inspection.problem in ("", NOT_READ_YET_REASON):
+    if not inspection.has_failed:
         return inspection.verification
     return Verification(None, inspection.problem)
 

@@ -1,6 +1,7 @@
 """The plan screen: shows a plan and starts it after a confirmation that depends on its impact."""
 
 from collections.abc import Mapping
+from enum import Enum, auto
 from typing import ClassVar
 
 from textual.app import ComposeResult
@@ -40,6 +41,17 @@ WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
 FAILED_CHECKS_TEXT = "This plan cannot run while checks fail; they are repeated while it is open"
 MAX_BUTTON_LENGTH = 16
 BRIEF_VERDICT_WIDTH = 40
+
+
+class Blocker(Enum):
+    """Why a plan cannot be confirmed."""
+
+    NO_PLAN = auto()
+    WAITING = auto()
+    FAILED_CHECKS = auto()
+    REFUSED = auto()
+    MISSING_VALUE = auto()
+    NO_CHANGE = auto()
 
 
 class PlanScreen(Form[Run | None]):
@@ -97,7 +109,7 @@ class PlanScreen(Form[Run | None]):
         self._show()
         if self._shown.is_waiting:
             self.run_worker(self._read_and_recheck())
-        may_start = self._blocker in ("", WAITING_TEXT)
+        may_start = self._blocker in (None, Blocker.WAITING)
         if not self._feed.session.read_only and not self._parameters.focus_first_setting() and may_start:
             self.set_focus(self._get_field("reason"))
 
@@ -173,23 +185,38 @@ class PlanScreen(Form[Run | None]):
         return missing
 
     @property
-    def _blocker(self) -> str:
-        """Why this plan cannot be confirmed; empty when it can."""
-        if reason := self._shown.error_text or self._refusal:
-            return reason
-        return "" if self._shown.latest.steps else self._parameters.missing_value_hint or "No change needed"
+    def _blocker(self) -> Blocker | None:
+        """Why this plan cannot be confirmed; None when it can."""
+        if self._shown.error:
+            return Blocker.NO_PLAN
+        if refusal := self._refusal:
+            return refusal
+        if self._shown.latest.steps:
+            return None
+        return Blocker.MISSING_VALUE if self._parameters.missing_value_hint else Blocker.NO_CHANGE
 
     @property
     def _needs_value(self) -> bool:
-        return self._blocker == self._parameters.missing_value_hint != ""
+        return self._blocker is Blocker.MISSING_VALUE
 
     @property
-    def _refusal(self) -> str:
-        if self._feed.session.read_only:
-            return self._required.refusal
-        if self._shown.is_waiting:
-            return WAITING_TEXT
-        return FAILED_CHECKS_TEXT if self._shown.latest.blocking_checks else self._required.refusal
+    def _refusal(self) -> Blocker | None:
+        if not self._feed.session.read_only:
+            if self._shown.is_waiting:
+                return Blocker.WAITING
+            if self._shown.latest.blocking_checks:
+                return Blocker.FAILED_CHECKS
+        return Blocker.REFUSED if self._required.refusal else None
+
+    def _describe_blocker(self, blocker: Blocker) -> str:
+        return {
+            Blocker.NO_PLAN: self._shown.error_text,
+            Blocker.WAITING: WAITING_TEXT,
+            Blocker.FAILED_CHECKS: FAILED_CHECKS_TEXT,
+            Blocker.REFUSED: self._required.refusal,
+            Blocker.MISSING_VALUE: self._parameters.missing_value_hint,
+            Blocker.NO_CHANGE: "No change needed",
+        }[blocker]
 
     async def _read_and_recheck(self) -> None:
         """The operator may have just corrected what a host has reported for an earlier plan."""
@@ -223,12 +250,7 @@ class PlanScreen(Form[Run | None]):
         title = self._shown.plan.title
         can_start = not self._blocker and not self._shown.stale_reason
         # A field must not appear or vanish while someone types: text would go to another one.
-        self._was_startable |= self._blocker in (
-            "",
-            WAITING_TEXT,
-            self._shown.error_text,
-            self._parameters.missing_value_hint,
-        )
+        self._was_startable |= self._blocker in (None, Blocker.WAITING, Blocker.NO_PLAN, Blocker.MISSING_VALUE)
         self.query_one("#field-reason").display = self._was_startable
         self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
         self.query_one("#go", Button).display = can_start
@@ -286,10 +308,11 @@ class PlanScreen(Form[Run | None]):
         return [draw_title(self._form_title, self._feed, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
-        if self._blocker == WAITING_TEXT or self._needs_value:
-            return [draw_paragraph(Cell(" ► ", styles.BOLD), self._blocker, width, styles.BOLD)]
-        if self._blocker:
-            return [draw_problem(name_fields(self._blocker, self._parameters.names), width)]
+        if blocker := self._blocker:
+            text = self._describe_blocker(blocker)
+            if blocker in (Blocker.WAITING, Blocker.MISSING_VALUE):
+                return [draw_paragraph(Cell(" ► ", styles.BOLD), text, width, styles.BOLD)]
+            return [draw_problem(name_fields(text, self._parameters.names), width)]
         if self._shown.stale_reason:
             message = f"{self._shown.stale_reason} Ctrl+R shows the new plan."
             return [draw_alert("!", message, width, styles.WARNING)]
