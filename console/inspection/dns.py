@@ -2,7 +2,8 @@
 
 import asyncio
 import socket
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
 
 from console.cluster.identity.address import is_ip, normalize_host, split
 from console.cluster.snapshot import Snapshot
@@ -13,6 +14,13 @@ from console.system.tasks import run_together
 
 DNS_TIMEOUT_S = 2.0
 HOST_LOOKUP_TIMEOUT_S = 5.0
+ATTEMPTS_HERE = 3
+"""Together they outlast the 5 s after which a resolver asks its second name server."""
+ATTEMPTS_ON_HOST = 2
+
+
+class LookupUnanswered(Exception):
+    """A lookup was too slow or has failed temporarily, so it is unknown whether the name exists."""
 
 
 def list_hosts_to_resolve(snapshot: Snapshot) -> set[str]:
@@ -31,25 +39,58 @@ def list_hosts_to_resolve(snapshot: Snapshot) -> set[str]:
 async def resolve_hosts(hosts: Iterable[str]) -> ResolvedHostsView:
     """The addresses of these hosts; names that do not resolve within DNS_TIMEOUT_S are left out."""
     names = sorted(hosts)
-    results = await run_together(*map(_resolve, names))
+    results = await run_together(*map(_resolve_if_answered, names))
     return ResolvedHostsView(addresses=tuple((name, ips) for name, ips in zip(names, results, strict=True) if ips))
 
 
 async def resolve_here(host: str) -> str:
-    """One address; empty for an unknown name."""
-    return next((ips[0] for _, ips in (await resolve_hosts([host])).addresses), "")
+    """One address; empty for an unknown name. Raises LookupUnanswered."""
+    ips = await _repeat_lookup(lambda: _look_up_here(host), ATTEMPTS_HERE)
+    return ips[0] if ips else ""
 
 
 async def resolve_on_host(shell: Shell, host: str) -> str:
-    """The address that programs there prefer; empty for an unknown name. Raises ShellError or TimeoutError."""
-    async with asyncio.timeout(HOST_LOOKUP_TIMEOUT_S):
-        return next(filter(is_ip, (await ReadingShell(shell).run(["getent", "ahosts", host])).stdout.split()), "")
+    """The address that programs there prefer; empty for an unknown name. Raises ShellError or LookupUnanswered."""
+    ips = await _repeat_lookup(lambda: _look_up_on_host(shell, host), ATTEMPTS_ON_HOST)
+    return ips[0] if ips else ""
 
 
-async def _resolve(host: str) -> tuple[str, ...]:
+async def _repeat_lookup(look_up: Callable[[], Awaitable[tuple[str, ...]]], attempts: int) -> tuple[str, ...]:
+    """The first answer. Raises LookupUnanswered."""
+    for _ in range(attempts - 1):
+        with suppress(LookupUnanswered):
+            return await look_up()
+    return await look_up()
+
+
+async def _resolve_if_answered(host: str) -> tuple[str, ...]:
+    try:
+        return await _look_up_here(host)
+    except LookupUnanswered:
+        return ()
+
+
+async def _look_up_here(host: str) -> tuple[str, ...]:
+    """The addresses; none for an unknown name. Raises LookupUnanswered."""
     try:
         async with asyncio.timeout(DNS_TIMEOUT_S):
             results = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    except (OSError, TimeoutError, UnicodeError):
+    except TimeoutError:
+        raise LookupUnanswered(host) from None
+    except OSError as error:
+        if error.errno == socket.EAI_AGAIN:
+            raise LookupUnanswered(host) from None
+        return ()
+    except UnicodeError:
         return ()
     return tuple(sorted({normalize_host(str(address[0])) for *_, address in results}))
+
+
+async def _look_up_on_host(shell: Shell, host: str) -> tuple[str, ...]:
+    """The addresses, the preferred one first; none for an unknown name. Raises ShellError or LookupUnanswered."""
+    try:
+        async with asyncio.timeout(HOST_LOOKUP_TIMEOUT_S):
+            result = await ReadingShell(shell).run(["getent", "ahosts", host])
+    except TimeoutError:
+        raise LookupUnanswered(host) from None
+    return tuple(filter(is_ip, result.stdout.split()))

@@ -9,7 +9,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import HostTest, Inspection
 from console.cluster.snapshot.preparation import Preparation
 from console.cluster.snapshot.questions import NewMemberQuestion, NewServerQuestion
-from console.inspection.dns import resolve_here, resolve_on_host
+from console.inspection.dns import LookupUnanswered, resolve_here, resolve_on_host
 from console.inspection.kernels import verify_running_kernel
 from console.inspection.machine_check import find_shell_name
 from console.instances.plugin_instances import PluginInstances
@@ -33,7 +33,11 @@ class JoinInspector:
 
     async def inspect_server(self, question: NewServerQuestion) -> Inspection:
         ips, _ = await run_together(self._resolve(question.node), self._follow_repair(question.node))
-        return Inspection(request=question.request, ip_by_balancer=ips)
+        return Inspection(
+            request=question.request,
+            ip_by_balancer=tuple((balancer, ip) for balancer, ip in ips.items() if ip is not None),
+            balancers_without_answer=tuple(balancer for balancer, ip in ips.items() if ip is None),
+        )
 
     async def inspect_member(self, question: NewMemberQuestion) -> Inspection:
         """Raises Refused."""
@@ -57,22 +61,26 @@ class JoinInspector:
         if is_unread or any(difference.node == name for difference in list_differences(snapshot)):
             await self._read_installations()
 
-    async def _resolve(self, name: str) -> tuple[tuple[str, str], ...]:
+    async def _resolve(self, name: str) -> dict[str, str | None]:
+        """The address for each load balancer that needs one: empty for an unknown name, None without an answer."""
         snapshot = self._get_snapshot()
         node = snapshot.find_node(name)
         if node is None or is_ip(host := split(node.address)[0]):
-            return ()
+            return {}
         balancers = [balancer.name for balancer in snapshot.balancers if any(pool.needs_ip for pool in balancer.pools)]
         ips = await run_together(*(self._resolve_for(balancer, host) for balancer in balancers))
-        return tuple(zip(balancers, ips, strict=True))
+        return dict(zip(balancers, ips, strict=True))
 
-    async def _resolve_for(self, balancer: str, host: str) -> str:
+    async def _resolve_for(self, balancer: str, host: str) -> str | None:
         """On the load balancer's host if that can be asked: the console may know another address for the name."""
         plugins = self._plugins
         shell = find_shell_name(plugins, HostTest.BALANCER_MACHINE, balancer) or plugins.shell_name_by_node.get(
             balancer
         )
-        if plugins.shells and shell:
-            with suppress(ShellError, TimeoutError):
-                return await resolve_on_host(plugins.shells.on(shell), host)
-        return await resolve_here(host)
+        try:
+            if plugins.shells and shell:
+                with suppress(ShellError):
+                    return await resolve_on_host(plugins.shells.on(shell), host)
+            return await resolve_here(host)
+        except LookupUnanswered:
+            return None

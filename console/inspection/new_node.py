@@ -13,7 +13,7 @@ from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.config.editing import NewNode
 from console.config.tables import NodeSettings, NodeTable
 from console.config.text_edits import format_table
-from console.inspection.dns import resolve_here, resolve_on_host
+from console.inspection.name_lookup import NameLookup, UnansweredNameError
 from console.ports.capabilities import supports
 from console.ports.protocols import ShellError, Shells, TrustsHosts
 from console.system.files import find_unwritable_reason
@@ -71,11 +71,12 @@ async def resolve_host(file: ClusterFile, shells: Shells | None, role: str, text
     name, host, port = parse_host(text)
     if name or is_ip(host):
         return text
-    ip = await _resolve(file, shells, host)
+    lookup = NameLookup(file, shells)
+    ip = await lookup.resolve(host)
     domains = {get_dns_domain(node.address) for node in file.layout.role(role)}
     if len(domains) == 1 and all(domains) and "." not in host:
         full_name = f"{host}.{domains.pop()}"
-        if (full_ip := await _resolve(file, shells, full_name)) and ip in ("", full_ip):
+        if (full_ip := await lookup.resolve(full_name)) and ip in ("", full_ip):
             return f"{host}={join_address(full_name, port)}"
     if ip:
         uses_ips = all(is_ip(node.address) for node in file.layout.role(role))
@@ -83,32 +84,27 @@ async def resolve_host(file: ClusterFile, shells: Shells | None, role: str, text
     with suppress(ShellError):
         if supports(shells, TrustsHosts) and (address := (await shells.route(host)).address) != host.lower():
             return f"{host}={join_address(address, port)}"
+    lookup.require_answers()
     return ""
 
 
 async def require_address(file: ClusterFile, shells: Shells | None, role: str, text: str) -> str:
     """`HOST[:PORT]` for a new node on this host, which may be a machine of the file. Raises ClusterFileError."""
     listed = [node.address for node in file.layout.nodes if node.machine_name == text]
-    resolved = (await resolve_host(file, shells, role, text)).rpartition("=")[2]
+    try:
+        resolved = (await resolve_host(file, shells, role, text)).rpartition("=")[2]
+    except UnansweredNameError:
+        if not listed:
+            raise
+        return listed[0]
     if not listed and not resolved:
         raise ClusterFileError(f"The name {text} does not resolve. Check it, or give NAME=ADDRESS")
     if not listed:
         return resolved
     # The name of a node may mean another host in DNS.
-    ips = {await _resolve(file, shells, host) or host for host in (listed[0], resolved or listed[0])}
+    lookup = NameLookup(file, shells)
+    ips = {await lookup.resolve(host) or host for host in (listed[0], resolved or listed[0])}
     return resolved if resolved and len(ips) == 1 else listed[0]
-
-
-async def _resolve(file: ClusterFile, shells: Shells | None, host: str) -> str:
-    return await _resolve_in_cluster(file, shells, host) or await resolve_here(host)
-
-
-async def _resolve_in_cluster(file: ClusterFile, shells: Shells | None, host: str) -> str:
-    """A bastion may not know the names that the nodes use, or may know other addresses for them."""
-    for shell in [shells.on(name) for name in list(file.shell_hosts_by_node.values())[:2]] if shells else ():
-        with suppress(ShellError, TimeoutError):
-            return await resolve_on_host(shell, host)
-    return ""
 
 
 def draft_node_table(file: ClusterFile, role: str, text: str, domain: str, *, machine: str = "") -> NewNode:

@@ -260,6 +260,8 @@ class Inspection(Immutable, kw_only=True):
     """Of a new member; None if there is nothing to compare."""
     ip_by_balancer: tuple[tuple[str, str], ...] = ()
     """The address of a new server as each load balancer resolves its name; empty where it does not."""
+    balancers_without_answer: tuple[str, ...] = ()
+    """The load balancers for which the lookup of that name got no answer."""
     stop: StopFacts | None = None
     verification: Verification | None = None
     """The result of a `HostTest`; None if there is nothing to test."""

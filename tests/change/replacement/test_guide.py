@@ -136,7 +136,7 @@ async def test_a_machine_gets_a_further_role_under_its_own_name(
     async def resolve_to_another_host(host: str) -> str:
         return "192.0.2.99" if host == "pw4" else host
 
-    monkeypatch.setattr("console.inspection.new_node.resolve_here", resolve_to_another_host)
+    monkeypatch.setattr("console.inspection.name_lookup.resolve_here", resolve_to_another_host)
     async with open_site(tmp_path) as session:
         await session.reloader.propose_node("member", "pw4=192.0.2.4")
         assert session.is_new_host("add-server", "pw4")

@@ -26,6 +26,7 @@ from console.cluster.snapshot.questions import NewServerQuestion
 from console.cluster.text import format_name_suggestion, join_names
 from console.ports.protocols import AddsServers
 from console.values.duration import Duration
+from console.values.reason import Reason, ReasonCode
 
 LIKE_PARAMETER = Parameter(
     name="like",
@@ -264,15 +265,19 @@ def _resolve_address(snapshot: Snapshot, server: AppServer, balancer: str, backe
 
 
 def _check_name(snapshot: Snapshot, server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
-    ips = _get_ip_by_balancer(snapshot, server.name)
-    if failing := [entry.location.balancer for entry in entries if ips.get(entry.location.balancer) == ""]:
-        yield Check(
-            name=f"host name of {server.name}",
-            ok=False,
-            actual=f"{join_names(failing)} cannot resolve {split(server.address)[0]}",
-            expected="known to every load balancer",
-            fix="add it to DNS or to /etc/hosts there, or give its IP address",
-        )
+    """A failed check if a load balancer has no address for the name. After a slow lookup, the plan waits."""
+    inspection = snapshot.get_inspection(NewServerQuestion(server.name))
+    host = split(server.address)[0]
+    balancers = {entry.location.balancer for entry in entries}
+    failing = [name for name, ip in inspection.ip_by_balancer if name in balancers and not ip]
+    unanswered = [name for name in inspection.balancers_without_answer if name in balancers]
+    check = Check(name=f"host name of {server.name}", ok=False, actual="", expected="known to every load balancer")
+    if failing:
+        fix = "add it to DNS or to /etc/hosts there, or give its IP address"
+        yield replace(check, actual=f"{join_names(failing)} cannot resolve {host}", fix=fix)
+    elif unanswered:
+        reason = Reason(f"no answer to the lookup of {host} for {join_names(unanswered)}", ReasonCode.NO_ANSWER)
+        yield check.mark_if_unanswered(reason, "try again, check the name servers, or give its IP address")
 
 
 def _check_missing(server: AppServer, entries: tuple[ServerSpec, ...]) -> Check:
