@@ -32,6 +32,7 @@ from console.change.values.plan import describe_blocking_checks
 from console.cluster.replication.write_concern import describe_blocking_losses
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.protocols import Holder, LeaseStore, Refused, Unclear
+from console.system.tasks import TaskOwner
 
 NO_LEASE_EXPLANATION = "Without it you can only change app servers and load balancers, or repair the replica set"
 NO_LEASE_HINT = "To continue without it, make sure that no other change is running, give --without-lease and type"
@@ -51,6 +52,7 @@ class ClusterLock:
         self._cluster = cluster
         self._host_lock: HostLock | None = None
         self._lease: HeldLease | None = None
+        self._repeated_releases = TaskOwner()
 
     @property
     def previous_lease_holder(self) -> Holder | None:
@@ -83,10 +85,10 @@ class ClusterLock:
                 await self._check_last_set_change(lease)
 
     async def suspend(self) -> None:
-        """Rule 6: release the lock, although the run goes on."""
+        """Rule 6: release the lock, although the run continues."""
         await self.release()
         if self._lease and not self._lease.is_released:
-            self._lease.keep_releasing()
+            self._repeated_releases.start("releasing the lease", self._lease.keep_releasing())
         self._lease = None
         self.without_lease = False
         self._run.is_in_background = True
@@ -140,6 +142,11 @@ class ClusterLock:
                 leaves_lease=self._lease is not None and not self._lease.is_released,
             )
             self._host_lock = None
+
+    async def close(self) -> None:
+        """Release it at the end of the run. A lease that still could not be released then expires."""
+        await self.release()
+        await self._repeated_releases.close()
 
     def _acquire_host_lock(self) -> HostLock:
         """Raises HostLockTaken or JournalError."""

@@ -91,7 +91,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
     try:
         return await _record_end(run, cluster, outcome, runner.primary_drain.add_cut_off_writes(message))
     finally:
-        await lock.release()
+        await lock.close()
 
 
 async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: ClusterLock) -> int:

@@ -113,10 +113,9 @@ class HeldLease:
         self._releasing.set()
         await asyncio.wait([self._tasks.start("releasing the lease", self._release())], timeout=RELEASE_TIMEOUT_S)
 
-    def keep_releasing(self) -> None:
-        """Repeat a failed release for a run that goes on: an expired lease would look like that of a dead run."""
-        retries = wait_until(self._release, RELEASE_RETRY_TIMEOUT_S, interval_s=RELEASE_TIMEOUT_S)
-        self._tasks.start("releasing the lease", retries)
+    async def keep_releasing(self) -> None:
+        """Repeat a failed release for a run that continues: an expired lease would look like that of a dead run."""
+        await wait_until(self._release, RELEASE_RETRY_TIMEOUT_S, interval_s=RELEASE_TIMEOUT_S)
 
     async def _release(self) -> bool:
         await asyncio.wait([self._renewals])
