@@ -1,7 +1,7 @@
 """Notices when requests or writes get worse during a run.
 
 Invariant: a run does not go on while clients get worse service than before its first step, unless the operator has
-accepted that harm, or the remaining work restores service. `cluster/service/regression.py` defines "worse".
+accepted that harm, or the remaining work restores service. `cluster/availability/regression.py` defines "worse".
 
 1. After each step, the run waits until the counters can show its effect, and then compares.
 2. While the proof of a step is awaited, worse service fails the step, if it has a rollback and can be the cause
@@ -15,7 +15,7 @@ accepted that harm, or the remaining work restores service. `cluster/service/reg
    or writes worked before it, and are now worse.
 7. Failing writes are ignored if the run does not concern the replica set, and has no change left to make.
 8. A server that returns is watched until it has answered some requests. If it fails its clients, it is taken out
-   again. `cluster/service/returned_server.py` defines that.
+   again. `cluster/availability/returned_server.py` defines that.
 
 Example: `restart app2` has drained app2, and the other servers begin to fail under the load. By rule 1 the run ends
 before it stops app2. The same errors right after the step-down of `restart db1` are tolerated by rule 3.

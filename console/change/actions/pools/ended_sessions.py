@@ -1,10 +1,4 @@
-"""The sessions that an operation on a load balancer ends. Its counters show no failure for them.
-
-Invariant: the plan names them beforehand, and the result does not say that no request has failed.
-
-1. A server that leaves maintenance, or is started, can end the sessions of the backup servers.
-2. A reload ends the connections to all servers after a time, if the load balancer has such a limit.
-3. `end-sessions` ends those of one server. The operator chooses that, so only the result names it.
+"""Names the sessions that the steps of a plan will end.
 
 A plan warns where such sessions are known or likely. Otherwise it has a note.
 """

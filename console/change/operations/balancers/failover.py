@@ -1,14 +1,8 @@
 """Whether a host can give up its virtual addresses, and how long their election takes."""
 
-from console.change.operations.balancers.checks import (
-    check_handover,
-    list_successor_balancers,
-)
+from console.change.operations.balancers.checks import check_handover, list_successor_balancers
 from console.change.values.evaluation import evaluate_checks
-from console.cluster.routing.virtual_addresses import (
-    find_failover_status,
-    list_virtual_addresses,
-)
+from console.cluster.routing.virtual_addresses import find_failover_status, list_virtual_addresses
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 

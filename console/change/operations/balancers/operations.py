@@ -6,11 +6,7 @@ from functools import partial, reduce
 from msgspec import field
 from msgspec.structs import replace
 
-from console.change.operations.balancers.checks import (
-    check_standby,
-    list_successor_balancers,
-    may_peer_serve,
-)
+from console.change.operations.balancers.checks import check_standby, list_successor_balancers, may_peer_serve
 from console.change.operations.balancers.pool_state import (
     DisabledServer,
     explain_balancer_not_ready,

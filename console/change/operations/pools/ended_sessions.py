@@ -1,4 +1,11 @@
-"""The sessions that an operation on a load balancer ends."""
+"""The sessions that an operation on a load balancer ends. Its counters show no failure for them.
+
+Invariant: the plan names them beforehand, and the result does not say that no request has failed.
+
+1. A server that leaves maintenance, or is started, can end the sessions of the backup servers.
+2. A reload ends the connections to all servers after a time, if the load balancer has such a limit.
+3. `end-sessions` ends those of one server. The operator chooses that, so only the result names it.
+"""
 
 from collections.abc import Iterator
 

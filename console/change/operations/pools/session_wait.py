@@ -6,15 +6,8 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import field
 
-from console.change.operations.pools.operations import (
-    BackendServer,
-    EndSessions,
-    to_backend_server,
-)
-from console.change.operations.pools.proofs import (
-    find_fresh_pool_member,
-    find_pool_member,
-)
+from console.change.operations.pools.operations import BackendServer, EndSessions, to_backend_server
+from console.change.operations.pools.proofs import find_fresh_pool_member, find_pool_member
 from console.change.values.abridged import Abridged
 from console.change.values.plan import Step, make_wait_step
 from console.change.values.proof import Proof, ProofMonitor, ProofResult

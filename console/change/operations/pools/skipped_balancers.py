@@ -6,9 +6,7 @@ from typing import Any
 from msgspec.structs import asdict, astuple, replace
 
 from console.change.operations.pools.operations import BackendServer, update_pool_members
-from console.change.operations.pools.unreachable_balancers import (
-    find_unreachable_balancers,
-)
+from console.change.operations.pools.unreachable_balancers import find_unreachable_balancers
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Health, Snapshot
 from console.values.freshness import is_fresh
