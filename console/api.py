@@ -20,7 +20,8 @@ from console.cluster.layout import (
     NodeLine as NodeLine,
     ServiceIdentity as ServiceIdentity,
 )
-from console.cluster.observed import node_at as node_at, split as split
+from console.cluster.observed import node_at as node_at
+from console.cluster.identity.address import split as split
 from console.cluster.sizing import GB as GB, Need as Need, Sizing as Sizing, SizingRow as SizingRow
 from console.cluster.snapshot import (
     Admin as Admin,

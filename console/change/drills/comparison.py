@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from console.change.actions.members import step_down
 from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
 from console.change.values.abridged import Abridged
+from console.change.values.caveat import CaveatCode
 from console.change.values.plan import Plan
 from console.cluster.replication.database_access import (
     find_missing_option,
@@ -61,7 +62,8 @@ def add_step_down_notes(plan: Plan, snapshot: Snapshot, history: DrillHistory, p
     gaps = [_format_gap(result.write_probe) for result in results if result.write_probe]
     last_pause = f" ({gaps[0]} last time)" if gaps else ""
     pause = "Until there is a new Primary, requests wait or fail, depending on the application's driver."
-    notes: list[str] = [Abridged(pause, f"Writes pause for the election{last_pause}; requests may fail.")]
+    short = f"Writes pause for the election{last_pause}; requests may fail."
+    notes: list[str] = [Abridged(pause, short, code=CaveatCode.ELECTION)]
     if counts := _list_failure_counts(results)[:MAX_COMPARED_RESULTS]:
         failures = f"Failed requests in the last {_name_step_downs(counts)} with traffic here: {', '.join(counts)}."
         notes.append(failures if has_failed else Abridged(failures))

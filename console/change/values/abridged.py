@@ -2,9 +2,14 @@
 
 from typing import Self
 
+from console.change.values.caveat import Caveat, CaveatCode
 
-class Abridged(str):
-    """The full text, which is stored, hashed and printed for scripts. Ordinary strings are always shown in full."""
+
+class Abridged(Caveat):
+    """The full text, which is stored, hashed and printed for scripts. Ordinary strings are always shown in full.
+
+    It has a code only if it names an exception.
+    """
 
     __slots__ = ("label", "short")
     short: str
@@ -12,8 +17,8 @@ class Abridged(str):
     label: str
     """Set for a note that is shown among the figures of the impact, such as `Primary`."""
 
-    def __new__(cls, text: str, short: str = "", *, label: str = "") -> Self:
-        abridged = super().__new__(cls, text)
+    def __new__(cls, text: str, short: str = "", *, label: str = "", code: CaveatCode | None = None) -> Self:
+        abridged = super().__new__(cls, text, code)
         abridged.short = short
         abridged.label = label
         return abridged

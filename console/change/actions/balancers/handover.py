@@ -24,6 +24,7 @@ from console.change.operations.balancers.proofs import (
     OtherBalancersCanServe,
     PoolsRestored,
 )
+from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step, make_wait_step
 from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
@@ -41,7 +42,6 @@ from console.cluster.snapshot import Health, ServiceState, Snapshot, SuccessStat
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import inflect, join_names
 
-MISSING_SERVERS_NOTE = "A server that was configured elsewhere while {} was down is not added to it."
 IDLE_WAIT_TIMEOUT_S = 5.0
 RESTORE_TIMEOUT_S = 60.0
 
@@ -169,7 +169,8 @@ def list_plan_notes(snapshot: Snapshot, own: FailoverStatus) -> Iterator[str]:
         if find_balancer(snapshot, own.node).health is not Health.UP:
             yield from _warn_of_held_backends(snapshot)
         if own.standby_result is None:
-            yield "Without [[probes]] in the cluster file, no request tests the standby."
+            note = "Without [[probes]] in the cluster file, no request tests the standby."
+            yield Caveat(note, CaveatCode.UNTESTED_FILE)
         if not snapshot.availability.requests.is_failing:
             rivals = [rival.node for rival in list_rivals(snapshot, own)]
             means = f" For that, {own.program} is restarted on {join_names(rivals)}." if rivals else ""
@@ -213,13 +214,15 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     if not restore.source_balancer:
         notes += _warn_of_held_backends(snapshot)
     if not snapshot.probes:
-        notes.append(f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients.")
+        note = f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients."
+        notes.append(Caveat(note, CaveatCode.UNTESTED_FILE))
     elif all(peer.health is not Health.UP for peer in snapshot.balancers if peer.name != name):
-        notes.append(
+        note = (
             f"No peer of {name} answers, so it may get the clients. A fault that its test misses reaches them at once."
         )
+        notes.append(Caveat(note, CaveatCode.UNTESTED_FILE))
     if not service_runs and len(snapshot.balancers) > 1:
-        notes.append(MISSING_SERVERS_NOTE.format(name))
+        notes.append(warn_of_missing_servers(name))
     if service_runs:
         checks += check_hang_has_ended(snapshot, name)
     if risk := _describe_risk_of_return(snapshot, own, service_runs=service_runs):
@@ -233,12 +236,18 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     )
 
 
+def warn_of_missing_servers(name: str) -> Caveat:
+    note = f"A server that was configured elsewhere while {name} was down is not added to it."
+    return Caveat(note, CaveatCode.MISSING_SERVERS)
+
+
 def _warn_of_held_backends(snapshot: Snapshot) -> Iterator[str]:
     """For a load balancer that gets the clients of one that is not up, and follows holds that the other may lack."""
     backends = {entry.backend for server in snapshot.app_servers for entry in server.entries}
     free = (server for server in snapshot.app_servers if not snapshot.find_hold(server.name))
     if empty := backends - {entry.backend for server in free for entry in server.entries}:
-        yield f"Operators hold all servers of {join_names(empty)}. Its clients get errors until `ready` returns one."
+        note = f"Operators hold all servers of {join_names(empty)}. Its clients get errors until `ready` returns one."
+        yield Caveat(note, CaveatCode.HELD_BACKEND)
 
 
 def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service_runs: bool) -> str:

@@ -13,6 +13,7 @@ from console.change.actions.members import configuration as members
 from console.change.operations.members.keep_away import is_keep_away_requested
 from console.change.values.abridged import Abridged
 from console.change.values.action import ParameterValue
+from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.simulation import replace_member
 from console.cluster.replication.successors import find_preferred_member
@@ -78,7 +79,7 @@ def announce_takeover(snapshot: Snapshot, member: Member, event: str) -> Iterato
     possible_primaries = [replica_set.primary] if replica_set.primary else unread
     if outranked := [other.name for other in possible_primaries if 0 < other.priority < member.priority]:
         reason = f"{member.name} has a higher priority than {join_names(outranked)}"
-        yield f"{reason}: it becomes Primary by an election after {event}."
+        yield Caveat(f"{reason}: it becomes Primary by an election after {event}.", CaveatCode.ELECTION)
 
 
 def _describe_elections(
@@ -93,11 +94,13 @@ def _describe_elections(
         takeover = f"{member.name} becomes Primary again after {when}"
         fix = "`--keep-away yes` prevents that."
         risk = f"Its return can pause writes for {snapshot.replica_set.election_timeout_s:g} s."
-        note = Abridged(f"With priority {member.priority:g}, {takeover}. {risk} {fix}", f"{takeover}. {fix}")
+        text = f"With priority {member.priority:g}, {takeover}. {risk} {fix}"
+        note = Abridged(text, f"{takeover}. {fix}", code=CaveatCode.ELECTION)
         return _describe_count(step_downs + 1), note
     if preferred and step_downs:
         reason = f"{preferred.name} has priority {preferred.priority:g}"
-        return _describe_count(step_downs + 1), f"{reason}: it becomes Primary as soon as it can be elected."
+        text = f"{reason}: it becomes Primary as soon as it can be elected."
+        return _describe_count(step_downs + 1), Caveat(text, CaveatCode.ELECTION)
     return (_describe_count(step_downs),)
 
 

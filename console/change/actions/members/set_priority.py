@@ -14,6 +14,7 @@ from console.change.values.action import (
     ParameterValue,
     ReverseAction,
 )
+from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.simulation import simulate_priority
 from console.cluster.fault_tolerance.whatif import Impact, assess_impact
@@ -108,7 +109,8 @@ def _describe_later_takeover(snapshot: Snapshot, primary: Member, member: Member
     best = max(priorities, key=lambda name: (priorities[name], name == primary.name))
     if best == primary.name:
         return ()
-    return (f"{best} has priority {priorities[best]:g}: it becomes Primary as soon as it can be elected.",)
+    note = f"{best} has priority {priorities[best]:g}: it becomes Primary as soon as it can be elected."
+    return (Caveat(note, CaveatCode.ELECTION),)
 
 
 def describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
@@ -120,10 +122,11 @@ def describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tu
     best = max(priorities, key=lambda name: (priorities[name], name == primary.name), default=primary.name)
     if best == primary.name:
         return _describe_later_takeover(snapshot, primary, member, priority)
-    return (
+    note = (
         f"{best} will then have a higher priority than the Primary, {primary.name}. It calls an election and takes "
-        f"over {snapshot.replica_set.election_timeout_s:g} s or more after the change; requests may fail meanwhile.",
+        f"over {snapshot.replica_set.election_timeout_s:g} s or more after the change; requests may fail meanwhile."
     )
+    return (Caveat(note, CaveatCode.ELECTION),)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -18,6 +18,7 @@ from console.change.operations.balancers.proofs import BalancerReloaded
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer
 from console.change.values.action import Action, ParameterValue
+from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
 from console.cluster.routing.balancer_clients import list_other_holders, may_get_clients
@@ -75,9 +76,11 @@ def _advise_standby_first(snapshot: Snapshot, name: str) -> Iterator[str]:
     held = (shared for shared in list_virtual_addresses(snapshot, name) if name in shared.holders)
     standbys = {host.node for shared in held for host in shared.list_candidates(name) if not host.held_addresses}
     if standbys and not any(_was_just_tried(snapshot, standby, name) for standby in standbys):
-        yield f"{name} has the clients. Try each change on the standby first: `reload {min(standbys)}`."
+        note = f"{name} has the clients. Try each change on the standby first: `reload {min(standbys)}`."
+        yield Caveat(note, CaveatCode.UNTESTED_FILE)
     elif may_get_clients(snapshot, name) and not list_other_holders(snapshot, find_balancer(snapshot, name)):
-        yield f"{name} may have clients. A fault that its test misses reaches them at once."
+        note = f"{name} may have clients. A fault that its test misses reaches them at once."
+        yield Caveat(note, CaveatCode.UNTESTED_FILE)
 
 
 def _was_just_tried(snapshot: Snapshot, standby: str, holder: str) -> bool:

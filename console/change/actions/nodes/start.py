@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.handover import MISSING_SERVERS_NOTE, add_steps_around_start
+from console.change.actions.balancers.handover import add_steps_around_start, warn_of_missing_servers
 from console.change.actions.members.elections import announce_takeover
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.service import START_TIMEOUT_S, can_redirect_traffic, make_start_step
@@ -18,6 +18,7 @@ from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
 from console.change.operations.pools.operations import to_backend_server
 from console.change.values.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
+from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
 from console.change.values.proof import Proof
@@ -119,7 +120,7 @@ def _plan_node(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, 
     start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
     has_stop = roles.has_planned_stop
     if has_stop and roles.is_running and not ready_step:  # a reboot has started it
-        description = f"check that {target} runs, and record the end of its stop"
+        description = Caveat(f"check that {target} runs, and record the end of its stop", CaveatCode.UNPROVED_START)
         start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)
     if roles.connection_failure and (proof := _make_health_proof(roles)):
         start_steps = (_make_health_step(proof, float(parameters["deadline"])),)
@@ -203,7 +204,7 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
     if not roles.balancer or find_failover_status(snapshot, name):
         return
     if not roles.is_running and len(snapshot.balancers) > 1:
-        yield MISSING_SERVERS_NOTE.format(name)
+        yield warn_of_missing_servers(name)
     if drained := [server.name for server in snapshot.app_servers if server.admin_states - {Admin.READY}]:
         names = join_names(drained)
         yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."

@@ -1,0 +1,31 @@
+"""A text of a plan that names an exception to what SAFE or "done" promises."""
+
+from enum import Enum, auto
+from typing import Self
+
+
+class CaveatCode(Enum):
+    """The exceptions that a plan can name."""
+
+    ELECTION = auto()
+    """Writes pause for one election."""
+    UNTESTED_FILE = auto()
+    """Clients may meet a fault in the files of a load balancer that no test has found."""
+    MISSING_SERVERS = auto()
+    """A load balancer that was down may lack servers that were added meanwhile."""
+    HELD_BACKEND = auto()
+    """A load balancer gets the clients of a backend whose servers are all held."""
+    UNPROVED_START = auto()
+    """It only checks that the service runs, and not that the node answers."""
+
+
+class Caveat(str):
+    """The text with its code. Only the text is stored, so the texts of a decoded plan have no codes."""
+
+    __slots__ = ("code",)
+    code: CaveatCode | None
+
+    def __new__(cls, text: str, code: CaveatCode | None = None) -> Self:
+        caveat = super().__new__(cls, text)
+        caveat.code = code
+        return caveat
