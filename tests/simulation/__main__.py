@@ -18,6 +18,7 @@ from tests.speed import collect_garbage_rarely
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.simulation", description=__doc__)
     parser.add_argument("--seed", type=int, default=1, help="seed of the first run; each further run adds 1")
+    parser.add_argument("--seeds", type=int, nargs="+", help="play exactly these seeds")
     parser.add_argument("--runs", type=int, help="number of runs (default: 100, or no limit with --minutes)")
     parser.add_argument("--minutes", type=float, help="start no run after this much CPU time")
     parser.add_argument("--outages", action="store_true", help="skip the seeds in which the card meets no hard outage")
@@ -44,14 +45,17 @@ def main() -> int:
     counts: Counter[str] = Counter()
     simulated_s = 0.0
     seeds = (s for s in itertools.count(options.seed) if not options.outages or may_reach_outage(generate_scenario(s)))
-    for seed in itertools.islice(seeds, options.runs or (None if options.minutes else 100)):
+    for seed in options.seeds or itertools.islice(seeds, options.runs or (None if options.minutes else 100)):
         scenario = generate_scenario(seed)
         timeline = play(scenario)
         counts.update(timeline.counts, runs=1, violations=int(bool(timeline.violation)))
         simulated_s += timeline.world.now_s
+        if violation := timeline.violation:
+            cost = f"run {counts['runs']}, {time.process_time():.0f} s"
+            print(f"FOUND {seed} | {violation.promise} | {violation.subject} | {violation.text} | {cost}", flush=True)
         is_last = timeline.violation and not options.keep_going
         if is_last:
-            print(f"Seed {seed} has a violation. Shrinking it.", flush=True)
+            print("Shrinking it.", flush=True)
             scenario = shrink_violation(scenario, timeline.violation)
             timeline = play(scenario)
         if timeline.violation or options.stories:

@@ -29,6 +29,15 @@ ChoiceT = TypeVar("ChoiceT")
 
 WEIGHT_BY_FAULT = {"console link": 3, "lost answers": 1, "sudo": 1, "broken file": 1, "faulty client": 1}
 """All others have 2. Those with 1 show only if a change meets them."""
+ACTIONS_BY_WAITING_FAULT = {
+    "harmful file": ("reload", "reload", "restart"),
+    "broken file": ("reload", "restart", "stop"),
+    "errors": ("restart", "set-weight"),
+    "sudo": ("restart", "stop"),
+    "lost answers": ("restart", "stop", "maint", "reload", "step-down"),
+    "console link": ("maint", "move-address", "step-down"),
+}
+"""Faults that health checks do not show, and the changes of the same node that meet them."""
 LEAVING_ACTIONS = {"app": ("drain", "maint", "stop"), "balancer": ("move-address", "stop"), "member": ("stop",)}
 COMMON_ACTIONS = {
     "app": ("drain", "maint", "ready", "stop", "start", "restart"),
@@ -44,6 +53,7 @@ RARE_ACTIONS = {
         *("resync", "raise-compatibility"),
     ),
 }
+COMMON_SHARE_BY_ROLE = {"app": 0.65, "balancer": 0.9, "member": 0.4}
 SEQUEL_BY_ACTION = {
     "drain": "ready",
     "maint": "ready",
@@ -90,7 +100,7 @@ def generate_scenario(seed: int) -> Scenario:
 
 
 def _generate_site(dice: random.Random) -> Site:
-    shares_machines = dice.random() < 0.6
+    shares_machines = dice.random() < 0.5
     return Site(
         server_count=dice.choice((2, 3)),
         balancer_count=dice.choice((1, 2, 2, 2, 2)),
@@ -103,7 +113,13 @@ def _generate_site(dice: random.Random) -> Site:
         checks_database=dice.random() < 0.4,
         requests_per_s=dice.choice((0.0, 0.5, 20.0, 20.0)),
         has_probe=dice.random() < 0.7,
+        reads_versions=dice.random() < 0.3,
+        shares_spare_machine=not shares_machines and dice.random() < 0.2,
     )
+
+
+def _list_actions(role: Role) -> tuple[str, ...]:
+    return *COMMON_ACTIONS[role], *RARE_ACTIONS[role]
 
 
 class _EventGenerator:
@@ -116,9 +132,18 @@ class _EventGenerator:
     def generate(self) -> Iterator[Event]:
         """Perhaps some work on the healthy site, then one or two rounds of faults and work."""
         dice = self._dice
-        openings = {tuple: 6, self._take_node_out: 8, self._act: 2, self._follow_runbook: 3, self._replace: 2}
+        openings = {
+            tuple: 3,
+            self._take_node_out: 6,
+            self._disturb_action: 5,
+            self._work_on_several_nodes: 6,
+            self._meet_waiting_fault: 4,
+            self._follow_runbook: 3,
+            self._replace: 1,
+        }
         reactions = {
             self._act: 10,
+            self._meet_waiting_fault: 2,
             self._take_node_out: 5,
             self._follow_card: 6,
             self._replace: 2,
@@ -128,7 +153,7 @@ class _EventGenerator:
         for _ in range(dice.choice((1, 1, 2))):
             for _ in range(dice.choice((1, 2, 2))):
                 yield from self._cause_fault()
-            yield from [Reopen()] if dice.random() < 0.1 else []
+            yield from [Reopen(by_colleague=dice.random() < 0.5)] if dice.random() < 0.15 else []
             yield from [ActCarelessly()] if dice.random() < 0.8 else []
             yield from self._choose(reactions)()
         yield from self._follow_card() if dice.random() < 0.6 else ()
@@ -164,16 +189,19 @@ class _EventGenerator:
             yield from self._cause_fault() if dice.random() < 0.4 else ()
             yield dice.choice((Recover(), Recover(rolls_back=True), FollowCard()))
 
-    def _choose_action(self) -> Act:
+    def _choose_action(self, node: str, role: Role) -> Act:
         dice = self._dice
-        node, role = self._choose_node()
-        action = dice.choice(COMMON_ACTIONS[role] if dice.random() < 0.65 else RARE_ACTIONS[role])
+        action = dice.choice(COMMON_ACTIONS[role] if dice.random() < COMMON_SHARE_BY_ROLE[role] else RARE_ACTIONS[role])
+        return self._make_act(action, node)
+
+    def _make_act(self, action: str, node: str) -> Act:
+        dice = self._dice
         parameters = {name: dice.choice(values) for name, values in OPTIONS_BY_ACTION.get(action, {}).items()}
         target = {"add-server": SPARE_BY_ROLE["app"], "add-secondary": SPARE_BY_ROLE["member"], "step-down": ""}
-        return Act(action, target.get(action, node), parameters)
+        return Act(action, target.get(action, node), parameters, by_colleague=dice.random() < 0.1)
 
     def _act(self) -> Iterator[Event]:
-        act = self._choose_action()
+        act = self._choose_action(*self._choose_node())
         if act.action == "release-backup-lock":
             yield Fault("backup lock", act.target)
         yield from self._disturb(act, 4)
@@ -184,11 +212,37 @@ class _EventGenerator:
     def _take_node_out(self) -> Iterator[Event]:
         node, role = self._choose_node()
         self._affected_nodes.add(node)
-        yield Act(self._dice.choice(LEAVING_ACTIONS[role]), node)
+        yield Act(self._dice.choice(LEAVING_ACTIONS[role]), node, by_colleague=self._dice.random() < 0.2)
+
+    def _work_on_several_nodes(self) -> Iterator[Event]:
+        """One node is taken out, and each tier gets a change: these must keep what the earlier ones have set."""
+        dice = self._dice
+        role = dice.choice(("app", *ALL_ROLES))
+        yield self._make_act(dice.choice(LEAVING_ACTIONS[role]), dice.choice(self._site.list_nodes(role)))
+        for role in dice.sample(ALL_ROLES, len(ALL_ROLES)):
+            act = self._choose_action(dice.choice(self._site.list_nodes(role)), role)
+            yield act
+            if act.action in SEQUEL_BY_ACTION and dice.random() < 0.7:
+                yield Act(SEQUEL_BY_ACTION[act.action], act.target)
+
+    def _disturb_action(self) -> Iterator[Event]:
+        """By Ctrl-C or by a fault of any tier. The operator then rolls back or resumes what is unfinished."""
+        dice = self._dice
+        act = self._choose_action(*self._choose_node())
+        after_steps = dice.choice((1, 1, 2, 3))
+        yield Interrupt(after_steps) if dice.random() < 0.5 else self._choose_fault(after_steps)
+        yield from (act, Recover(rolls_back=dice.random() < 0.6))
+
+    def _meet_waiting_fault(self) -> Iterator[Event]:
+        dice = self._dice
+        node, role = self._choose_node()
+        kind = dice.choice([kind for kind in ACTIONS_BY_WAITING_FAULT if role in FAULT_KINDS[kind].roles])
+        action = dice.choice([name for name in ACTIONS_BY_WAITING_FAULT[kind] if name in _list_actions(role)])
+        yield from (Fault(kind, node), Wait(1), self._make_act(action, node))
 
     def _follow_runbook(self) -> Iterator[Event]:
         dice = self._dice
-        name = dice.choice([*VALUES_BY_RUNBOOK, *["rolling-patch"] * 4])
+        name = dice.choice([*VALUES_BY_RUNBOOK, *["rolling-patch", "update-with-downtime"] * 3])
         given = VALUES_BY_RUNBOOK[name].items()
         values = {key: dice.choice(self._site.list_nodes(value) or [value]) for key, value in given}
         if name == "recover-majority":
@@ -196,7 +250,10 @@ class _EventGenerator:
             yield from (*(Fault("crash", node) for node in lost[:2]), Wait(15))
         if name == "replace-member":
             yield from (Fault("dead machine", values["failed"]), Wait(15))
-        yield from self._disturb(FollowRunbook(name, values), 20)
+        if name == "update-with-downtime" and dice.random() < 0.6:
+            yield from (Interrupt(dice.randint(14, 24)), FollowRunbook(name), *self._act())
+        else:
+            yield from self._disturb(FollowRunbook(name, values), 20)
 
     def _follow_card(self) -> Iterator[Event]:
         yield FollowCard(self._dice.randint(1, 3))

@@ -5,10 +5,11 @@ import random
 import socket
 import sys
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from functools import partial
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -52,6 +53,7 @@ from tests.virtual_time import use_virtual_time
 
 CLOCK_STEP_S = 0.515625
 """A little more than half a second, so that the usual intervals do not end exactly at a step."""
+COLLEAGUE_BY_USER = {"ann": "bob", "bob": "ann"}
 PLUGIN = 'plugin = "simulated"'
 
 
@@ -72,13 +74,12 @@ def play(scenario: Scenario) -> Timeline:
 def _isolate(timeline: Timeline) -> Iterator[None]:
     """Nothing of an earlier run remains, and an error that the console only logs is a violation."""
     identifiers = random.Random(0)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setitem(sys.modules, "plugins.simulated", ports)
-        patch.setitem(memory.WORLDS_BY_NAME, "default", _prepare_memory(timeline.world))
-        patch.setitem(identify_writer(), "user.name", "ann")
-        patch.setattr("secrets.token_hex", lambda length: identifiers.randbytes(length).hex())
-        patch.setattr(task_module, "_FAILURES", failed_tasks := {})
-        patch.setattr(finding, "_LOGGED_FAILURES", failed_diagnoses := set())
+    with pytest.MonkeyPatch.context() as patches:
+        patches.setitem(sys.modules, "plugins.simulated", ports)
+        patches.setitem(memory.WORLDS_BY_NAME, "default", _prepare_memory(timeline.world))
+        patches.setattr("secrets.token_hex", lambda length: identifiers.randbytes(length).hex())
+        patches.setattr(task_module, "_FAILURES", failed_tasks := {})
+        patches.setattr(finding, "_LOGGED_FAILURES", failed_diagnoses := set())
         yield
     errors = [f"{name}: {error!r}" for name, (_, error) in failed_tasks.items()] + sorted(map(str, failed_diagnoses))
     timeline.report(Violation("no internal error", "task", text) for text in errors)
@@ -98,6 +99,7 @@ def _format_cluster_file(world: World) -> str:
     site = world.site
     tables = ['name = "shop"\nenvironment = "test"']
     tables += [f"[{name}]\n{PLUGIN}" for name in ("replica_set", "health", "shell", "facts")]
+    tables += [f"[application]\n{PLUGIN}"] if site.reads_versions else []
     tables += [f"[roles.{role}.service]\n{PLUGIN}" for role in ("app", "balancer", "member")]
     tables += [f"[roles.{role}.size]\n{PLUGIN}" for role in ("app", "member")]
     tables += [f"[roles.balancer.failover]\n{PLUGIN}"] if site.balancer_count > 1 else []
@@ -124,23 +126,47 @@ async def _play(scenario: Scenario, timeline: Timeline, folder: Path) -> None:
     events = list(scenario.events)
     async with TaskOwner() as tasks:
         tasks.start("moving the world", timeline.run_forever())
+        open_desk = partial(_open_desk, path, timeline, tasks)
+        user = "ann"
         while events and not timeline.violation:
-            file = ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),)))
-            async with Session.open(file, folder / "state", record=True) as session:
-                await _work_until_reopening(Desk(session, timeline, tasks), events)
+            async with open_desk(user) as desk:
+                timeline.changed_s = timeline.world.now_s
+                await asyncio.sleep(6)
+                reopening = await _work_until_reopening(desk, events, partial(open_desk, COLLEAGUE_BY_USER[user]))
+            user = COLLEAGUE_BY_USER[user] if reopening.by_colleague else user
 
 
-async def _work_until_reopening(desk: Desk, events: list[Event]) -> None:
+@asynccontextmanager
+async def _open_desk(path: Path, timeline: Timeline, tasks: TaskOwner, user: str) -> AsyncIterator[Desk]:
+    file = ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),)))
+    with patch.dict(identify_writer(), {"user.name": user}):
+        async with Session.open(file, path.parent / user, record=True) as session:
+            timeline.tell(f"{user} opens a console")
+            await session.refresh()
+            yield Desk(session, timeline, tasks)
+
+
+async def _work_until_reopening(
+    desk: Desk, events: list[Event], open_other_desk: Callable[[], AbstractAsyncContextManager[Desk]]
+) -> Reopen:
+    """Return the event that ends this console. A colleague acts at once, as a command does."""
     timeline = desk.timeline
-    timeline.tell("the console opens")
-    timeline.changed_s = timeline.world.now_s
-    await desk.session.refresh()
-    await asyncio.sleep(6)
-    while events and not timeline.violation and (event := events.pop(0)) != Reopen():
+    desk.judge_losses()
+    while events and not timeline.violation:
+        event = events.pop(0)
+        if isinstance(event, Reopen):
+            return event
         try:
-            await _play_event(desk, event)
+            if isinstance(event, Act) and event.by_colleague:
+                async with open_other_desk() as other:
+                    await other.act(event)
+                timeline.disturb("that console closes")
+            else:
+                await _play_event(desk, event)
         except OperatorError as error:
             timeline.tell(f"refused: {error}")
+        desk.judge_losses()
+    return Reopen()
 
 
 async def _play_event(desk: Desk, event: Event) -> None:

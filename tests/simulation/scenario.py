@@ -22,6 +22,8 @@ class Act:
     target: str
     parameters: dict[str, str] = field(default_factory=dict)
     only_if_safe: bool = False
+    by_colleague: bool = False
+    """In a second console with its own journal, while the first one stays open."""
 
 
 @dataclass(frozen=True)
@@ -62,6 +64,9 @@ class Recover:
 @dataclass(frozen=True)
 class Reopen:
     """A new console knows only what is stored."""
+
+    by_colleague: bool = False
+    """The other of the two operators takes over, with another journal."""
 
 
 Event = Fault | Wait | Act | FollowRunbook | FollowCard | Replace | ActCarelessly | Interrupt | Recover | Reopen

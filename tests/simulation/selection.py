@@ -6,7 +6,7 @@ guesses what the console accepts, so the choice is approximate.
 
 from tests.simulation.judge.comparison import list_working
 from tests.simulation.judge.next_step import has_lasting_outage, list_remedies
-from tests.simulation.operator.dashboard import NOTICE_S
+from tests.simulation.operator.desk import NOTICE_S
 from tests.simulation.scenario import Act, FollowCard, Scenario, Wait
 from tests.simulation.timeline import MAX_FAULTS
 from tests.simulation.world.faults import Fault

@@ -12,8 +12,8 @@ from console.cluster.snapshot.repair import Repair
 from console.values.outcome import Outcome
 from tests.simulation import scenario
 from tests.simulation.generation import generate_scenario
-from tests.simulation.judge.changes import judge_done, judge_rollback, judge_safe
-from tests.simulation.judge.claims import Change
+from tests.simulation.judge.changes import judge_done, judge_safe
+from tests.simulation.judge.claims import Caveat, Change
 from tests.simulation.judge.comparison import Comparison
 from tests.simulation.judge.exceptions import (
     HIDDEN_FAULTS,
@@ -22,9 +22,11 @@ from tests.simulation.judge.exceptions import (
     RECOVERED_SERVER_SENTENCE,
     UNTRIED_FAULT_SENTENCE,
     hide_untried_faults,
+    list_hidden_nodes,
 )
 from tests.simulation.judge.losses import judge_survival, judge_switch_off, judge_tolerance
 from tests.simulation.judge.next_step import has_lasting_outage, judge_advice, list_remedies
+from tests.simulation.judge.rollbacks import judge_rollback
 from tests.simulation.operator import dashboard
 from tests.simulation.play import play
 from tests.simulation.scenario import Act, FollowCard, Interrupt, Recover, Scenario, Wait
@@ -46,19 +48,25 @@ def make_world(faults: Sequence[Fault] = ()) -> World:
 
 
 @pytest.mark.parametrize(
-    ("faults", "target", "text", "harms"),
+    ("faults", "target", "caveats", "harms"),
     [
-        ([], "app1", "", []),
-        ([], "db1", "", ["clients lose 0.5 s of writes"]),
-        ([], "db1", "Until there is a new Primary, requests wait or fail", []),
-        ([Fault("crash", "app2"), Fault("cache", "app1")], "app1", "", ["app does not return when the faults end"]),
+        ([], "app1", (), []),
+        ([], "db1", (), ["clients lose 0.5 s of writes"]),
+        ([], "db1", ("election",), []),
+        ([Fault("crash", "app2"), Fault("cache", "app1")], "app1", (), ["app does not return when the faults end"]),
+        ([Fault("crash", "app2")], "app1", ("election",) * 99, ["clients lose 25.0 s of app"]),
+        ([Fault("errors", "app1")], "app2", (), []),
+        ([Fault("errors", "app1"), Fault("crash", "db3")], "db2", (), ["clients lose 25.0 s of writes"]),
     ],
 )
-def test_a_safe_stop_takes_nothing_from_clients(faults: list[Fault], target: str, text: str, harms: list[str]) -> None:
+def test_a_safe_stop_takes_nothing_from_clients(
+    faults: list[Fault], target: str, caveats: tuple[Caveat, ...], harms: list[str]
+) -> None:
     world = make_world(faults)
-    comparison = Comparison(world, faults)
+    comparison = Comparison(world, faults, list_hidden_nodes(world))
     intervene(world, "stop", target)
-    violations = judge_safe(Change("stop", target, text, is_safe=True), comparison)
+    comparison.finish()
+    violations = judge_safe(Change("stop", target, "safe", caveats), comparison)
     assert [violation.text.partition(", but ")[2] for violation in violations] == harms
 
 
@@ -70,7 +78,7 @@ def test_done_must_hold_for_clients(kind: str, action: str, target: str, problem
     world = make_world([Fault(kind, "lb1")])
     comparison = Comparison(world, [])
     intervene(world, action, target)
-    [violation] = judge_done(Change(action, target, "", is_safe=False), "done", world, comparison)
+    [violation] = judge_done(Change(action, target, "degraded"), world, comparison)
     assert violation.text.endswith(problem)
 
 
@@ -120,16 +128,15 @@ def test_a_rollback_that_does_nothing_is_found(monkeypatch: pytest.MonkeyPatch) 
     assert timeline.violation.text.endswith("its share of the clients of lb1 is not restored")
 
 
-@pytest.mark.parametrize(
-    ("result", "is_violation"), [("rolled back", True), ("rolled back, but clients fail (503)", False)]
-)
-def test_a_rollback_must_report_its_outage(result: str, is_violation: bool) -> None:
+@pytest.mark.parametrize("reports_failure", [False, True])
+def test_a_rollback_must_report_its_outage(reports_failure: bool) -> None:
     world = make_world([Fault("crash", "app2")])
     comparison = Comparison(world, [])
     intervene(world, "stop", "app1")
-    assert (
-        any(judge_rollback(Change("start", "app1", "", is_safe=False), result, world, comparison, {})) == is_violation
+    violations = judge_rollback(
+        Change("start", "app1", "degraded"), world, comparison, {}, reports_failure=reports_failure
     )
+    assert any(violations) is not reports_failure
 
 
 @pytest.mark.parametrize(

@@ -3,12 +3,13 @@
 import asyncio
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Set
 from contextlib import contextmanager
+from math import inf
 
-from tests.simulation.judge.changes import NodeState
-from tests.simulation.judge.claims import Violation
+from tests.simulation.judge.claims import Caveat, Violation
 from tests.simulation.judge.comparison import Comparison
+from tests.simulation.judge.purposes import NodeState
 from tests.simulation.world.faults import Fault
 from tests.simulation.world.machines import TICK_S
 from tests.simulation.world.world import World
@@ -24,12 +25,14 @@ class Timeline:
         """The first one, which ends the story."""
         self.counts: Counter[str] = Counter()
         """What has occurred."""
-        self.disturbed_s = 0.0
+        self.disturbed_s = -inf
         """When a fault last began or ended."""
         self.changed_s = 0.0
         """The same, but also for the operator's changes, and for what clients get."""
         self.former_state_by_run: dict[str, NodeState] = {}
         """What the rollback of each run must restore."""
+        self.caveats_by_run: dict[str, tuple[Caveat, ...]] = {}
+        """A recovery shows the notes of its run again, but a stored note has no code."""
         self._end_s_by_fault: dict[Fault, float] = {}
         self._step_count = 0
         self._triggers: list[tuple[int, Callable[[], None]]] = []
@@ -66,12 +69,19 @@ class Timeline:
             fault.begin(self.world)
             self._end_s_by_fault[fault] = self.world.now_s + fault.duration_s
             self.counts[f"fault {fault.kind}"] += 1
+            self._repeat_without_plan(fault, fault.begin)
             self.disturb(f"fault: {fault.describe()}")
 
     def end_fault(self, fault: Fault) -> None:
         fault.end(self.world)
         if not fault.is_present(self.world):
+            self._repeat_without_plan(fault, fault.end)
             self.disturb(f"ends: {fault.describe()}")
+
+    def _repeat_without_plan(self, fault: Fault, happen: Callable[[World], None]) -> None:
+        for comparison in self._comparisons:
+            happen(comparison.without_plan)
+            comparison.later_faults.append(fault)
 
     def disturb(self, text: str) -> None:
         self.tell(text)
@@ -80,12 +90,13 @@ class Timeline:
             comparison.is_disturbed = True
 
     @contextmanager
-    def compare(self) -> Iterator[Comparison]:
+    def compare(self, hidden: Set[str]) -> Iterator[Comparison]:
         """With a world in which nothing of this block happens."""
-        comparison = Comparison(self.world, self.faults)
+        comparison = Comparison(self.world, self.faults, hidden)
         self._comparisons.append(comparison)
         try:
             yield comparison
+            comparison.finish()
         finally:
             self._comparisons.remove(comparison)
             self.changed_s = self.world.now_s

@@ -1,1 +1,1 @@
-"""The five promises, tested on copies of the world. It imports nothing of the console."""
+"""The promises, tested on copies of the world. It imports nothing of the console."""

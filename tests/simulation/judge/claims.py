@@ -1,9 +1,11 @@
 """What the operator has read, and what is wrong with it."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Literal
 
-Promise = Literal["SAFE", "done", "can lose", "switch it off", "the next step", "no internal error"]
+Promise = Literal["SAFE", "done", "rollback", "can lose", "switch it off", "the next step", "no internal error"]
+Caveat = Literal["election", "untested file", "missing servers", "held backend", "unproved start", "left out"]
 
 
 @dataclass(frozen=True)
@@ -12,9 +14,14 @@ class Change:
 
     action: str
     target: str
-    text: str
-    is_safe: bool
+    grade: Literal["safe", "degraded", "unsafe"]
+    caveats: tuple[Caveat, ...] = ()
+    """The exceptions that it names, each as often as it does."""
+    parameters: Mapping[str, object] = field(default_factory=dict)
     is_next_step: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.action} {self.target}"
 
 
 @dataclass(frozen=True)

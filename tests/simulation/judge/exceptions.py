@@ -1,73 +1,85 @@
-"""All exceptions to a promise. Each has the sentence that tells the operator: on the screen, or in the manual."""
+"""All exceptions to a promise. Each needs a fact of the world, and covers only the services that this fact explains.
 
-from collections.abc import Callable
+The operator must also have been told: by a caveat of the plan, by its grade, or by the manual. What the console says
+about its own measurements excuses nothing.
+"""
+
+from collections.abc import Callable, Set
 from dataclasses import dataclass
 from math import inf
 
-from tests.simulation.judge.claims import Change, Promise
-from tests.simulation.judge.comparison import Comparison
+from tests.simulation.judge.claims import Change
+from tests.simulation.judge.comparison import list_working
 from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
 
 NOTICEABLE_FAILURE_COUNT = 20
 NOTICEABLE_FAILURE_S = 3.0
-OUTDATED_FILE = "outdated file"
+ELECTION_PAUSE_S = 1.0
+STEADY_REQUESTS_PER_S = 1.0
 
 
-@dataclass(frozen=True)
-class Exemption:
-    promise: Promise
-    sentence: str
-    loss_s: float = inf
-    """The seconds of service that clients may lose."""
-    fault: str = ""
-    """It applies only while a fault of this kind is present."""
+def find_allowed_loss_s(change: Change, before: World) -> dict[str, float]:
+    """The seconds of each service that clients may lose by a SAFE plan."""
+    allowed = {"writes": ELECTION_PAUSE_S * change.caveats.count("election")}
+    if _may_lack_servers(change, before) or _restarts_recovered_server(change, before):
+        allowed |= dict.fromkeys(before.backends, inf)
+    return allowed
 
 
-EXCEPTIONS = (
-    # The pause of each election.
-    Exemption("SAFE", "Until there is a new Primary, requests wait or fail", loss_s=1.0),
-    Exemption("SAFE", "It calls an election and takes over", loss_s=1.0),
-    Exemption("SAFE", "becomes Primary again after", loss_s=1.0),
-    Exemption("SAFE", "it becomes Primary by an election", loss_s=1.0),
-    Exemption("SAFE", "it becomes Primary as soon as it can be elected", loss_s=1.0),
-    # No test of a file finds every fault.
-    Exemption("SAFE", "Try each change on the standby first", fault="harmful file"),
-    Exemption("SAFE", "A fault that its test misses reaches them at once", fault="harmful file"),
-    Exemption("SAFE", "Without [[probes]] in the cluster file, no request tests", fault="harmful file"),
-    # A load balancer was down when a server was added.
-    Exemption("SAFE", "was down is not added to it", fault=OUTDATED_FILE),
-    # The operator has typed the name of the cluster for this outage.
-    Exemption("done", "UNSAFE: "),
-    Exemption("done", "new connections were not measured"),
-    # The operator has typed the name of a member that writes need. Reads may last a few seconds longer than the run.
-    Exemption("done", ": service cannot return by itself", fault="slow start"),
-    # The result of a rollback reports the outage.
-    Exemption("done", ", but clients fail ("),
-)
-PLANNED_OUTAGE_CODE = "planned-downtime"
-"""The card shows this finding with its owner, and does not offer to end the outage."""
-UNPROVED_START_SENTENCE = "runs, and record the end of its stop"
-"""After a reboot, `start` does no more than that. The runbook then waits for the node."""
-LEFT_OUT_SENTENCE = "{} is unreachable and will not be changed"
-"""Without a virtual address, nothing can prove that this load balancer is off. The operator's typed word counts."""
-INCOMPLETE_ROLLBACK_SENTENCE = "where nothing was changed. Repeat this change"
-"""The result of a rollback names the load balancer that it has not reached."""
-INTERRUPTION_SENTENCE = "stopped by Ctrl-C after step"
-"""The result names the steps that stay in effect. A failed node that they took out does not return by itself."""
-HELD_BACKEND_SENTENCE = "Its clients get errors until `ready` returns one"
-"""The load balancer that gets the clients follows the holds. Its peer has missed or lost them, and would serve."""
-SHARED_SERVICE_SENTENCE = "the service is not stopped again, because other nodes share it"
-"""In the result of the rollback of a start."""
-UNKNOWN_STATE_SENTENCE = "The state of {} is unknown"
-"""Without a probe, nothing shows whether a silent load balancer serves its clients, so the card offers no action."""
+def list_services_left_out(change: Change, before: World, *, is_interrupted: bool) -> set[str]:
+    """Those that need not return when the faults end.
+
+    After Ctrl-C, a failed node that the finished steps took out does not return by itself. A load balancer that gets
+    the clients follows the holds, although its peer has missed or lost them, and would serve.
+    """
+    if is_interrupted:
+        return _list_dependent_services(change, before)
+    is_excused = "held backend" in change.caveats or _may_lack_servers(change, before)
+    return set(before.backends if is_excused or _restarts_recovered_server(change, before) else ())
 
 
-def find_allowed_loss_s(promise: Promise, text: str, comparison: Comparison) -> float:
-    kinds = {"", *(fault.kind for fault in comparison.faults)}
-    if len({frozenset(balancer.lines) for balancer in comparison.before.balancers.values() if balancer.lines}) > 1:
-        kinds.add(OUTDATED_FILE)
-    return sum(e.loss_s for e in EXCEPTIONS if e.promise == promise and e.sentence in text and e.fault in kinds)
+def list_confirmed_outages(change: Change, before: World) -> set[str]:
+    """The services that may have stopped when the run is done, because the operator has typed a name for that."""
+    if change.grade == "unsafe":
+        return _list_dependent_services(change, before)
+    # Without a majority, reads last a few seconds longer than writes, and so may outlast the run.
+    lacks_writes = change.target in before.replica_set.members and "writes" not in list_working(before)
+    return set(before.backends if change.grade == "degraded" and lacks_writes else ())
+
+
+def can_measure(service: str, world: World) -> bool:
+    """Whether a probe or the counters would show that this service fails. The probe asks the backend `app`."""
+    if service == "writes" or (service == "app" and world.site.has_probe):
+        return True
+    is_counted = world.front is not None and world.front.node.answer_to_console == "answer"
+    return is_counted and world.site.requests_per_s > STEADY_REQUESTS_PER_S
+
+
+def can_know_versions(world: World) -> bool:
+    """Whether the console reads the versions of the servers, or must doubt them because a downtime still lasts."""
+    return world.site.reads_versions or (world.has_planned_downtime and not world.list_used_servers())
+
+
+def is_front_unseen(world: World) -> bool:
+    """Without a probe, nothing shows whether a silent load balancer serves its clients."""
+    return not world.site.has_probe and world.front is not None and world.front.node.answer_to_console == "silence"
+
+
+def leaves_out_front(change: Change, world: World) -> bool:
+    """Without a virtual address, nothing can prove that a silent load balancer is off. The typed name counts."""
+    is_silent = world.site.balancer_count == 1 and world.front.node.answer_to_console == "silence"
+    return is_silent and "left out" in change.caveats
+
+
+def _list_dependent_services(change: Change, world: World) -> set[str]:
+    is_member = change.target in world.replica_set.members or change.target not in world.nodes
+    return {*world.backends, "writes"} if is_member else set(world.backends)
+
+
+def _may_lack_servers(change: Change, world: World) -> bool:
+    files = {frozenset(balancer.lines) for balancer in world.balancers.values() if balancer.lines}
+    return "missing servers" in change.caveats and len(files) > 1
 
 
 @dataclass(frozen=True)
@@ -102,8 +114,22 @@ HIDDEN_FAULTS = (
 )
 
 
-def has_hidden_fault(world: World) -> bool:
-    return any(fault.applies_to(world, node) for fault in HIDDEN_FAULTS for node in world.nodes.values())
+def list_hidden_nodes(world: World, change: Change | None = None) -> set[str]:
+    """The nodes with a hidden fault. No test finds every fault of a file, so a plan can name that risk too."""
+    hidden = {node.name for node in world.nodes.values() if any(each.applies_to(world, node) for each in HIDDEN_FAULTS)}
+    if change and "untested file" in change.caveats:
+        hidden |= {node.name for node in world.list_nodes("balancer") if node.process.has_harmful_file}
+    return hidden
+
+
+def overlook_faults(world: World, names: Set[str]) -> World:
+    """A copy in which these nodes have neither failing requests nor a harmful file."""
+    apparent = world.copy()
+    for node in (apparent.nodes[name] for name in names):
+        node.fails_requests = False
+        if node.role == "balancer":
+            node.process.has_harmful_file = node.process.has_loaded_harmful_file = False
+    return apparent
 
 
 UNTRIED_FAULT_SENTENCE = (
@@ -129,6 +155,6 @@ RECOVERED_SERVER_SENTENCE = (
 """It is on HIDDEN_FAULTS_PAGE too. The fault can end between the last read and the first step."""
 
 
-def restarts_recovered_server(change: Change, world: World) -> bool:
+def _restarts_recovered_server(change: Change, world: World) -> bool:
     entries = world.front.entries.values() if world.front and change.action == "restart" else ()
     return any(e.node.name == change.target and world.is_healthy(e.node) and not e.passes_check for e in entries)

@@ -6,14 +6,13 @@ from itertools import combinations
 
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.comparison import list_working, settle
-from tests.simulation.judge.exceptions import has_hidden_fault
+from tests.simulation.judge.exceptions import list_hidden_nodes, overlook_faults
 from tests.simulation.world.world import World
 
 
 def judge_tolerance(counts: Mapping[str, int], world: World) -> Iterator[Violation]:
     """Cause each loss on a copy. `counts` are by role, and for `machine`."""
-    if has_hidden_fault(world):
-        return
+    world = overlook_faults(world, list_hidden_nodes(world))
     expected = list_working(world) & list_working(settle(world))
     for role, count in counts.items():
         names = list(world.machines) if role == "machine" else [node.name for node in world.list_nodes(role)]
@@ -25,8 +24,7 @@ def judge_tolerance(counts: Mapping[str, int], world: World) -> Iterator[Violati
 
 def judge_survival(names: Sequence[str], world: World) -> Iterator[Violation]:
     """Readiness says that the site survives if the machine of any one of these nodes fails now."""
-    if has_hidden_fault(world):
-        return
+    world = overlook_faults(world, list_hidden_nodes(world))
     expected = list_working(world) & list_working(settle(world))
     for name in names:
         if stopped := expected - _list_working_without([world.find_machine(name).name], "machine", world, expected):

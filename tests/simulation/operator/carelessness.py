@@ -8,6 +8,7 @@ from contextlib import suppress
 from console.system.error import OperatorError
 from console.values.outcome import Outcome
 from tests.simulation.judge.comparison import Comparison
+from tests.simulation.judge.exceptions import ELECTION_PAUSE_S
 from tests.simulation.operator.dashboard import update_file
 from tests.simulation.operator.desk import Desk
 from tests.simulation.scenario import Act
@@ -20,7 +21,6 @@ ACTIONS_BY_ROLE = {
     "member": ("stop", "restart", "remove-member", "set-priority"),
 }
 PARAMETERS_BY_ACTION = {"set-weight": {"weight": "0"}, "set-priority": {"priority": "0"}}
-HANDOVER_S = 1.0
 
 
 async def try_dangerous_actions(desk: Desk) -> None:
@@ -49,7 +49,8 @@ def _is_dangerous(action: str, target: str, timeline: Timeline) -> bool:
     world = timeline.world.copy()
     comparison = Comparison(world, timeline.faults)
     intervene(world, action, target)
-    return bool(comparison.describe_harm(HANDOVER_S))
+    comparison.finish()
+    return bool(comparison.describe_harm({"writes": ELECTION_PAUSE_S}) or comparison.exposed_server)
 
 
 def _looks_safe(action: str, target: str, desk: Desk) -> bool:

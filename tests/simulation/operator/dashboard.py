@@ -4,13 +4,11 @@ import asyncio
 import re
 
 from console.cluster.findings.finding import NextStep
-from console.cluster.readiness.failures import predict_failures
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes, present_card
 from console.system.waiting import wait_until
 from tests.simulation.judge.claims import Violation
-from tests.simulation.judge.exceptions import PLANNED_OUTAGE_CODE, UNKNOWN_STATE_SENTENCE, hide_untried_faults
-from tests.simulation.judge.losses import judge_survival, judge_tolerance
+from tests.simulation.judge.exceptions import hide_untried_faults, is_front_unseen, list_hidden_nodes, overlook_faults
 from tests.simulation.judge.next_step import (
     has_lasting_outage,
     is_quicker,
@@ -18,17 +16,15 @@ from tests.simulation.judge.next_step import (
     judge_missed_remedy,
     list_remedies,
 )
-from tests.simulation.operator.desk import Desk
+from tests.simulation.operator.desk import NOTICE_S, Desk
 from tests.simulation.operator.runbooks import RunbookOperator
 
-NOTICE_S = 20.0
-"""The dashboard is judged only when nothing has changed for this long."""
 SEARCH_S = 12.0
 """The manual says that the card may look for a new cause for this long."""
 
 
 async def follow_card(desk: Desk, step_count: int) -> None:
-    """Until a step changes nothing."""
+    """Until a step changes nothing. The card is judged only when nothing has changed for NOTICE_S."""
     timeline = desk.timeline
     for _ in range(step_count):
         while (left_s := timeline.changed_s + NOTICE_S - timeline.world.now_s) > 0:
@@ -44,20 +40,17 @@ async def follow_card(desk: Desk, step_count: int) -> None:
 
 
 def _is_searching(desk: Desk) -> bool:
-    card = present_card(desk.session.snapshot)
-    return card is not None and "is looking for the cause" in card.texts["Now"]
+    """Whether the card says to wait: its instruction then names no host."""
+    snapshot = desk.session.snapshot
+    repairs = (snapshot.find_repair(cause) for cause in list_causes(snapshot)[:1])
+    return any(repair and repair.instruction and not repair.hosts for repair in repairs)
 
 
 def _judge_dashboard(desk: Desk) -> NextStep:
     timeline = desk.timeline
-    world = timeline.world
     snapshot = desk.session.snapshot
-    tolerance = snapshot.fault_tolerance
-    counts = {"app": tolerance.app_servers, "member": tolerance.members, "balancer": tolerance.balancers}
-    timeline.tell(f"can lose {tolerance.description}")
-    timeline.counts["judged can lose"] += 1
-    timeline.report(judge_tolerance(counts | {"machine": tolerance.machines or 0}, world))
-    timeline.report(judge_survival([row.nodes[0] for row in predict_failures(snapshot) if row.is_survived], world))
+    timeline.tell(f"can lose {snapshot.fault_tolerance.description}")
+    desk.judge_losses()
     causes = list_causes(snapshot)
     step = suggest_next_step(causes[0], snapshot) if causes else NextStep(label="nothing")
     if causes:
@@ -70,32 +63,40 @@ async def _take_and_judge_step(desk: Desk, step: NextStep) -> None:
     """An action is judged by its real effect, unless a fault or Ctrl-C comes in between."""
     timeline = desk.timeline
     disturbances = timeline.disturbed_s, timeline.counts["interruption"]
-    remedy = await _find_other_remedy(desk, step)
+    excused = _list_excused_services(desk)
+    remedy = await _find_other_remedy(desk, step, excused)
     is_action = step.opens_unfinished_runs or (step.repair and step.repair.grade)
     if is_action:
         await _take_step(desk, step)
     if remedy and disturbances == (timeline.disturbed_s, timeline.counts["interruption"]):
-        timeline.report(judge_missed_remedy(remedy, step.label, timeline.world))
+        timeline.report(judge_missed_remedy(remedy, step.label, timeline.world, excused))
     if not (is_action or timeline.violation):
         await _take_step(desk, step)
 
 
-async def _find_other_remedy(desk: Desk, step: NextStep) -> tuple[str, str] | None:
+def _list_excused_services(desk: Desk) -> set[str]:
+    """The backends, if the console shows a planned downtime or an unseen load balancer, and the world has that too."""
+    world = desk.timeline.world
+    snapshot = desk.session.snapshot
+    is_planned = world.has_planned_downtime and any(cause.code == "planned-downtime" for cause in list_causes(snapshot))
+    keys = {finding.key for finding in snapshot.findings}
+    is_unseen = is_front_unseen(world) and ("balancer-unknown", world.front.node.name) in keys
+    return set(world.backends if is_planned or is_unseen else ())
+
+
+async def _find_other_remedy(desk: Desk, step: NextStep, excused: set[str]) -> tuple[str, str] | None:
     """An accepted action that would end an outage, unless the step can be expected to end it too.
 
     If the service changes while its plan is read, that plan says nothing about the moment of the card.
     """
     world = desk.timeline.world
-    snapshot = desk.session.snapshot
-    is_planned = any(cause.code == PLANNED_OUTAGE_CODE for cause in list_causes(snapshot))
-    admission = UNKNOWN_STATE_SENTENCE.format(world.front and world.front.node.name)
-    is_unseen = not world.site.has_probe and any(admission in finding.message for finding in snapshot.findings)
-    if is_planned or is_unseen or not has_lasting_outage(world):
+    if not has_lasting_outage(world, excused):
         return None
-    if step.action and (step.action, step.target) in list_remedies(hide_untried_faults(world)):
+    apparent = hide_untried_faults(overlook_faults(world, list_hidden_nodes(world)))
+    if step.action and (step.action, step.target) in list_remedies(apparent, excused):
         return None
     changed_s = desk.timeline.changed_s
-    for action, target in list(list_remedies(world)):
+    for action, target in list(list_remedies(world, excused)):
         if is_quicker((step.action, step.target), (action, target), world):
             continue
         if not isinstance(await desk.read_plan(action, target, {}), str):

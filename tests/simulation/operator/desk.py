@@ -6,19 +6,27 @@ from contextlib import suppress
 
 from console.change.engine.execution import RunMode
 from console.change.engine.run import Run
+from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.session import Session
 from console.system.tasks import TaskOwner
 from console.values.outcome import Outcome
 from tests.change.engine.runs import confirm_as_person
-from tests.simulation.judge.changes import find_former_state, judge_done, judge_rollback, judge_safe
-from tests.simulation.judge.claims import Change, Violation
+from tests.simulation.judge.changes import judge_done, judge_safe
+from tests.simulation.judge.claims import Change
+from tests.simulation.judge.comparison import Comparison
+from tests.simulation.judge.exceptions import list_hidden_nodes
+from tests.simulation.judge.losses import judge_survival, judge_tolerance
+from tests.simulation.judge.rollbacks import find_former_state, judge_failure, judge_need, judge_rollback, list_assets
+from tests.simulation.operator.reading import is_called_safe, read_change, read_survived_failures, read_tolerated_losses
 from tests.simulation.scenario import Act
 from tests.simulation.timeline import Timeline
 
 PATIENCE_S = 90.0
 """The operator stops what shows no progress for this long."""
+NOTICE_S = 20.0
+"""The console has this long to notice what it has not done itself."""
 
 
 class Desk:
@@ -30,6 +38,7 @@ class Desk:
         self.stop_runbook: Callable[[str], None] | None = None
         self._watcher: asyncio.Task[None] | None = None
         self._is_next_step = False
+        self._judged_losses: object = None
         execute = session._execute
 
         def execute_and_watch(mode: RunMode, *arguments: object) -> Run:
@@ -61,7 +70,7 @@ class Desk:
         plan = await self.read_plan(act.action, act.target, act.parameters)
         if isinstance(plan, str):
             self.timeline.tell(f"{act.action} {act.target} is refused: {plan}")
-        elif _is_called_safe(plan) or not act.only_if_safe:
+        elif is_called_safe(plan) or not act.only_if_safe:
             return await self.run(plan)
         return Outcome.REFUSED
 
@@ -81,50 +90,75 @@ class Desk:
         with suppress(PlanError):
             await session.close_run(run_id, "a test")
 
+    def judge_losses(self) -> None:
+        """Cause each loss that the console calls tolerable, unless it has had no time to notice a fault."""
+        timeline = self.timeline
+        if timeline.world.now_s < timeline.disturbed_s + NOTICE_S:
+            return
+        snapshot = self.session.snapshot
+        counts, survived = read_tolerated_losses(snapshot), read_survived_failures(snapshot)
+        if self._judged_losses != (claim := (timeline.changed_s, counts, survived)):
+            self._judged_losses = claim
+            timeline.counts["judged can lose"] += 1
+            timeline.report(judge_tolerance(counts, timeline.world))
+            timeline.report(judge_survival(survived, timeline.world))
+
     async def _watch(self, run: Run, mode: RunMode, *, is_next_step: bool) -> None:
         timeline = self.timeline
+        world = timeline.world
         plan = run.confirmed_plan
-        change = Change(plan.action, plan.target, _read_text(plan), _is_called_safe(plan), is_next_step)
+        change = read_change(plan, timeline.caveats_by_run.get(run.id, ()), is_next_step=is_next_step)
+        timeline.caveats_by_run.setdefault(run.id, change.caveats)
+        world.held_servers -= {node.name for node in world.list_nodes_of_service(plan.target)}
+        is_part_of_downtime = DOWNTIME_PARAMETER in plan.parameters
+        if is_part_of_downtime:
+            world.must_keep_clients_out = False
         way = {RunMode.START: "run", RunMode.RESUME: "resume", RunMode.ROLL_BACK: "undo"}[mode]
         timeline.tell(f"{way} {plan.action} {plan.target}: {plan.impact.grade.name}, {plan.impact.summary}")
-        with timeline.compare() as comparison:
-            await self._follow(run)
-        result = f"{run.events[-1].message}. {run.client_proof_note}".strip(". ")
-        timeline.tell(f"{run.outcome}: {result}")
-        if "internal error" in result:
-            timeline.report([Violation("no internal error", plan.action, result)])
+        with timeline.compare(list_hidden_nodes(world, change)) as comparison:
+            gains = await self._follow(run)
+        timeline.tell(f"{run.outcome}: " + f"{run.events[-1].message}. {run.client_proof_note}".strip(". "))
         if run.step:
-            timeline.counts.update([f"action {plan.action}", way, *["judged SAFE"] * change.is_safe])
-            timeline.report(judge_safe(change, comparison, result))
+            timeline.counts.update([f"action {plan.action}", way, *["judged SAFE"] * (change.grade == "safe")])
+            timeline.report(judge_safe(change, comparison, is_interrupted=run.stopped_after_step is not None))
         if mode is RunMode.START:
-            timeline.former_state_by_run[run.id] = find_former_state(plan.target, timeline.world, comparison)
-        if run.outcome is not Outcome.DONE or comparison.is_disturbed:
-            return
-        if mode is RunMode.ROLL_BACK:
+            timeline.former_state_by_run[run.id] = find_former_state(plan.target, world, comparison)
+        if mode is not RunMode.ROLL_BACK and any(event.kind is EventKind.UNDONE for event in run.events):
+            timeline.counts["judged the need for a rollback"] += 1
+            timeline.report(judge_need(change, world, comparison, gains))
+        self._judge_outcome(run, mode, change, comparison)
+        if is_part_of_downtime and plan.action == "maint" and mode is not RunMode.ROLL_BACK:
+            world.must_keep_clients_out = world.held_servers.issuperset(world.site.list_nodes("app"))
+        if run.outcome is Outcome.DONE:
+            self.judge_losses()
+
+    def _judge_outcome(self, run: Run, mode: RunMode, change: Change, comparison: Comparison) -> None:
+        """A run that its guard has stopped ends with an error, so it does not claim that clients are served."""
+        timeline = self.timeline
+        world = timeline.world
+        if run.outcome is Outcome.FAILED and mode is RunMode.START:
+            timeline.counts["judged a failed run"] += 1
+            timeline.report(judge_failure(change, world, comparison))
+        elif run.outcome is Outcome.DONE and mode is RunMode.ROLL_BACK:
             timeline.counts["judged a rollback"] += 1
             former = timeline.former_state_by_run.get(run.id, {})
-            timeline.report(judge_rollback(change, result, timeline.world, comparison, former))
-        else:
+            timeline.report(judge_rollback(change, world, comparison, former, reports_failure=run.stopped_by_guard))
+        elif run.outcome is Outcome.DONE and not run.stopped_by_guard:
             timeline.counts["judged done"] += 1
-            timeline.report(judge_done(change, result, timeline.world, comparison))
+            timeline.report(judge_done(change, world, comparison, is_resumed=mode is RunMode.RESUME))
+            is_stored = comparison.before.can_share_state and world.can_share_state and not comparison.is_disturbed
+            if change.action in ("drain", "maint") and is_stored:
+                world.held_servers.add(change.target)
 
-    async def _follow(self, run: Run) -> None:
+    async def _follow(self, run: Run) -> set[str]:
+        """Return the assets that the target has had during the run."""
+        gains: set[str] = set()
         impatience = asyncio.get_running_loop().call_later(PATIENCE_S, self.interrupt)
         async for event in run.follow():
+            gains |= list_assets(run.plan.target, self.timeline.world)
             if event.kind is EventKind.STEP_STARTED:
                 self.timeline.count_step()
             if event.choices:
                 run.answer("end-sessions" if "end-sessions" in event.choices else event.choices[-1])
         impatience.cancel()
-
-
-def _is_called_safe(plan: Plan) -> bool:
-    """A script can confirm it with `--yes` alone."""
-    return plan.is_confirmed_by(None, is_script=True)
-
-
-def _read_text(plan: Plan) -> str:
-    impact = plan.impact
-    warnings = (check.describe() for check in plan.checks if not check.ok)
-    steps = (step.description for step in plan.steps)
-    return "\n".join([f"{impact.grade.name}: {impact.summary}", *impact.considerations, *plan.notes, *warnings, *steps])
+        return gains

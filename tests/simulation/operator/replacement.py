@@ -8,7 +8,7 @@ from tests.simulation.judge.changes import judge_replacement
 from tests.simulation.judge.losses import judge_switch_off
 from tests.simulation.operator.desk import Desk
 from tests.simulation.scenario import Act
-from tests.simulation.world.site import SPARE_BY_ROLE, SPARE_MACHINE
+from tests.simulation.world.site import SPARE_BY_ROLE
 from tests.simulation.world.world import World
 
 MAX_STEPS = 20
@@ -20,7 +20,8 @@ async def replace_machine(desk: Desk, node: str) -> None:
     timeline = desk.timeline
     world = timeline.world
     before = world.copy()
-    replacement = define_replacement(session.file.layout, session.snapshot, node, world.machines[SPARE_MACHINE].ip)
+    spare = world.nodes[SPARE_BY_ROLE[world.nodes[node].role]].machine
+    replacement = define_replacement(session.file.layout, session.snapshot, node, spare.ip)
     guide = ReplacementGuide(session, replacement)
     timeline.tell(replacement.title)
     for _ in range(MAX_STEPS):

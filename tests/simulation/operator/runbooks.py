@@ -6,13 +6,14 @@ from pathlib import Path
 
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_machines, load_runbook
-from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion, StageTask
 from console.cluster.readiness.failures import list_used_nodes
 from plugins.memory import world as get_memory
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.losses import judge_switch_off
 from tests.simulation.operator.desk import PATIENCE_S, Desk
 from tests.simulation.scenario import FollowRunbook
+from tests.simulation.world.machines import NEW_VERSION, OLD_VERSION, Node
 
 REBOOT_S = 15.0
 MAX_REPETITIONS = 20
@@ -54,6 +55,7 @@ class RunbookOperator:
         desk = self._desk
         loop = asyncio.get_running_loop()
         desk.stop_runbook = run.stop
+        has_downtime = False
         repetitions: Counter[str] = Counter()
         impatience = loop.call_later(PATIENCE_S, desk.interrupt)
         try:
@@ -61,6 +63,7 @@ class RunbookOperator:
                 if event.kind == "stage":
                     impatience.cancel()
                     impatience = loop.call_later(PATIENCE_S, desk.interrupt)
+                    has_downtime |= event.task.stage.downtime
                     repetitions[event.task.key] += 1
                     if repetitions[event.task.key] > MAX_REPETITIONS:
                         self._timeline.report([Violation("no internal error", "runbook", "a stage repeats for ever")])
@@ -69,30 +72,37 @@ class RunbookOperator:
             impatience.cancel()
             desk.stop_runbook = None
         self._timeline.tell(f"the runbook has {event.kind}")
+        if event.kind == "finished" and has_downtime:
+            self._timeline.world.has_planned_downtime = False
         return event.kind == "finished"
 
     async def answer(self, question: StageQuestion) -> Answer:
         timeline = self._timeline
-        is_reboot = question.kind == "manual" and "Install the patch" in question.message
+        is_reboot = question.kind == "manual" and question.task.stage.name == "patch"
         if is_reboot and timeline.world.now_s > timeline.disturbed_s + REBOOT_S:
             timeline.counts["judged switch it off"] += 1
             timeline.report(judge_switch_off(question.task.target, question.warning, timeline.world))
         if question.kind == "problem" or question.warning or timeline.violation:
             timeline.tell(f"the runbook says: {question.warning or question.message}")
-            if "is not marked as a spare member" in question.message:
+            if question.task.stage.action == "add-secondary" and self._is_former_member(question.task.target):
                 self._mark_as_spare(question.task.target)
             return Answer(choice="stop")
         if question.plan:
             confirmation = question.required_confirmation.confirm("a test", question.text_to_type or "")
             return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
         if question.name_to_type:
+            timeline.world.has_planned_downtime |= question.task.stage.downtime
             return question.confirm("a test", question.name_to_type)
         if is_reboot:
             await self._reboot(question.task.target)
         elif question.kind == "manual":
-            self._work_by_hand(question)
+            self._work_by_hand(question.task)
         timeline.count_step()
         return Answer(choice=CONTINUE_CHOICE)
+
+    def _is_former_member(self, name: str) -> bool:
+        node = self._desk.session.snapshot.find_node(name)
+        return node is not None and not node.is_spare and not self._timeline.world.replica_set.members[name].settings
 
     def _mark_as_spare(self, name: str) -> None:
         path = self._desk.session.file.path
@@ -110,14 +120,26 @@ class RunbookOperator:
             world.switch_on(machine)
             await asyncio.sleep(5)
 
-    def _work_by_hand(self, question: StageQuestion) -> None:
-        task = question.task
-        if "install the packages of MongoDB" in question.message:
-            get_memory("default").files[task.target].version = task.values["version"]
-        if "replace the certificate" in question.message:
-            self._timeline.world.nodes[task.target].process.certificate_number += 1
-        if "then reload or upgrade" in question.message:
-            balancer = self._timeline.world.nodes[task.values["balancer"]]
-            if balancer.is_up and not balancer.process.has_broken_file:
-                self._timeline.disturb(f"the operator reloads {balancer.name}")
-                balancer.process.load_files()
+    def _work_by_hand(self, task: StageTask) -> None:
+        """Each stage is known by its name. Only an update with a downtime needs another version of the database."""
+        world = self._timeline.world
+        is_rollback = task.key.startswith("back/")
+        match task.stage.name:
+            case "install" if not is_rollback:
+                get_memory("default").files[task.target].version = task.values["version"]
+            case "install the files" if not is_rollback:
+                world.nodes[task.target].process.certificate_number += 1
+            case "reload" if "balancer" in task.values:
+                self._reload(world.nodes[task.values["balancer"]])
+            case "update" if world.has_planned_downtime:
+                world.nodes[task.target].version = OLD_VERSION if is_rollback else NEW_VERSION
+            case "last backup" if is_rollback:
+                world.database_version = OLD_VERSION
+            case "migrate":
+                world.database_version = NEW_VERSION
+                world.must_keep_clients_out = False
+
+    def _reload(self, balancer: Node) -> None:
+        if balancer.is_up and not balancer.process.has_broken_file:
+            self._timeline.disturb(f"the operator reloads {balancer.name}")
+            balancer.process.load_files()

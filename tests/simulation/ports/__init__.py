@@ -10,6 +10,7 @@ PROVIDES = {
     "shell": hosts.Shells,
     "facts": hosts.HostFacts,
     "service": hosts.Service,
+    "application": hosts.Application,
     "size": hosts.Resizer,
     "replica_set": replica_set.ReplicaSet,
 }

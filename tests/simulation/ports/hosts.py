@@ -54,6 +54,17 @@ class HostFacts(SimulatedPort, MemoryHostFacts):
         return clues
 
 
+class Application(SimulatedPort):
+    connection_files = ()
+
+    async def look(self) -> api.Installation:
+        if not await reach_host(self.node):
+            return api.Installation(node=self.name, reason=SILENCE)
+        version = api.ComparedItem(kind=api.ComparedItemKind.VERSION, path="/srv/version", value=f"{self.node.version}")
+        key = api.ComparedItem(kind=api.ComparedItemKind.KEY_FILE, path="/srv/key", value="the same")
+        return api.Installation(node=self.name, items=(version, key))
+
+
 class Service(SimulatedPort, MemoryService):
     async def look(self) -> api.ServiceView:
         if not await reach_host(self.node):

@@ -141,7 +141,7 @@ class ReplicaSet(SimulatedPort, MemoryReplicaSet):
         self.world.backup_locked_members = {name for name, member in members if member.is_locked}
 
     def _can_store_lease(self) -> bool:
-        return self._set.takes_writes and self._set.primary.node.machine.answers_console
+        return self.truth.can_share_state
 
     def _find(self, address: str) -> Member:
         return next(member for member in self._set.members.values() if _get_address(member) == address)

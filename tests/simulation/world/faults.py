@@ -124,6 +124,7 @@ FAULT_KINDS = {
         "a backup locks {}", ("member",), lambda world, node: world.replica_set.members[node.name], "is_locked"
     ),
 }
+MACHINE_FAULTS = ("power cut", "dead machine", "console link", "lost answers", "sudo")
 
 
 @dataclass(frozen=True)
@@ -136,6 +137,13 @@ class Fault:
 
     def describe(self) -> str:
         return FAULT_KINDS[self.kind].text.format(self.node)
+
+    def list_affected_nodes(self, world: World) -> list[Node]:
+        if self.kind in MACHINE_FAULTS:
+            return [node for node in world.nodes.values() if node.machine is world.find_machine(self.node)]
+        if self.kind in ("cache", "faulty client"):
+            return world.list_nodes("app")
+        return world.list_nodes_of_service(self.node)
 
     def begin(self, world: World) -> None:
         FAULT_KINDS[self.kind].begin(world, world.nodes[self.node])

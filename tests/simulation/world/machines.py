@@ -9,6 +9,8 @@ from tests.simulation.world.site import Role
 TICK_S = 0.5
 START_S = 1.5
 RECOVERY_S = 70.0
+OLD_VERSION = 1
+NEW_VERSION = 2
 Answer = Literal["answer", "refusal", "silence"]
 
 
@@ -98,8 +100,11 @@ class Node:
     fails_requests: bool = False
     """Although it passes its health check."""
     failing_s: float = 0.0
+    """For how long clients have been getting these errors."""
     failure_count: int = 0
     """Of requests in a row."""
+    version: int = OLD_VERSION
+    """Of the application."""
 
     @property
     def machine(self) -> Machine:

@@ -4,7 +4,6 @@ from dataclasses import dataclass
 from typing import Literal
 
 Role = Literal["app", "member", "balancer"]
-SPARE_MACHINE = "pw9"
 SPARE_BY_ROLE: dict[Role, str] = {"balancer": "lb9", "app": "app9", "member": "db9"}
 
 
@@ -28,6 +27,10 @@ class Site:
     """The health check of a server fails without a Primary."""
     requests_per_s: float = 20.0
     has_probe: bool = True
+    reads_versions: bool = False
+    """The cluster file says where a server has the version of the application."""
+    shares_spare_machine: bool = False
+    """The spares are on pw9, also if all other nodes have their own machines."""
 
     @property
     def role_by_node(self) -> dict[str, Role]:
@@ -49,4 +52,5 @@ class Site:
         return [name for name, role in self.role_by_node.items() if role in roles]
 
     def get_machine_name(self, node: str) -> str:
-        return f"pw{node[-1]}" if self.shares_machines or node in SPARE_BY_ROLE.values() else node
+        is_shared = self.shares_machines or (self.shares_spare_machine and node in SPARE_BY_ROLE.values())
+        return f"pw{node[-1]}" if is_shared else node

@@ -1,9 +1,10 @@
 """The true state of a site, and what its clients get. It has no randomness, so a copy shows what would have been."""
 
 import pickle
+from collections.abc import Set
 
 from tests.simulation.world.balancers import Balancer, Counters, Line, VirtualAddress, choose_entry
-from tests.simulation.world.machines import TICK_S, Machine, Node, Process
+from tests.simulation.world.machines import OLD_VERSION, TICK_S, Machine, Node, Process
 from tests.simulation.world.replica_set import ELECTION_TIMEOUT_S, ReplicaSet
 from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
 
@@ -24,6 +25,13 @@ class World:
         self.nodes: dict[str, Node] = {}
         self.is_cache_down = False
         """All servers then fail their requests, but pass their health checks."""
+        self.held_servers: set[str] = set()
+        """An operator has taken them out of service, and the replica set has stored that."""
+        self.database_version = OLD_VERSION
+        self.has_planned_downtime = False
+        """From the operator's consent until the end of the runbook."""
+        self.must_keep_clients_out = False
+        """From the moment at which all servers are out, until the migration, their planned return, or a client."""
         for name, role in (site.role_by_node | {name: role for role, name in SPARE_BY_ROLE.items()}).items():
             self._add_node(name, role)
         self.replica_set = ReplicaSet.build(site, self.list_nodes("member"))
@@ -42,12 +50,18 @@ class World:
         nodes = self.nodes.values()
         return next((n.machine for n in nodes if name in (n.name, n.address, n.machine.name, n.machine.ip)), None)
 
+    def list_nodes_of_service(self, name: str) -> list[Node]:
+        """The node, and those that share its process; none for a name that is no node."""
+        own = self.nodes.get(name)
+        return [node for node in self.nodes.values() if own and node.process is own.process]
+
     def tick(self) -> None:
         self.now_s += TICK_S
+        self.must_keep_clients_out = self.must_keep_clients_out and not self.list_used_servers()
         for process in self.processes.values():
             process.tick()
         for node in self.nodes.values():
-            node.failing_s = node.failing_s + TICK_S if node.fails_requests else 0.0
+            node.failing_s = node.failing_s + TICK_S if node.fails_requests and self.has_clients(node) else 0.0
         self.replica_set.tick()
         for balancer in self.balancers.values():
             balancer.follow_process(self.nodes)
@@ -94,6 +108,11 @@ class World:
     def has_database(self) -> bool:
         return self.replica_set.time_without_primary_s <= DRIVER_WAIT_S
 
+    @property
+    def can_share_state(self) -> bool:
+        """Whether a console can store and read the lease and the holds."""
+        return self.replica_set.takes_writes and self.replica_set.primary.node.machine.answers_console
+
     def is_healthy(self, server: Node) -> bool:
         return server.is_up and (self.has_database or not self.site.checks_database)
 
@@ -103,14 +122,28 @@ class World:
     def accepts_clients(self, balancer: Balancer | None) -> bool:
         return bool(balancer) and balancer.node.is_up and not balancer.node.process.has_loaded_harmful_file
 
-    def measure_service(self) -> Service:
-        """What new connections would get now, also on a site without traffic."""
+    def measure_service(self, overlooked: Set[str] = frozenset()) -> Service:
+        """What new connections would get now, also on a site without traffic.
+
+        The `overlooked` nodes count as if they had neither failing requests nor a harmful file.
+        """
         service = dict.fromkeys(self.backends, 0.0) | {"writes": float(self.replica_set.takes_writes)}
-        for backend in self.backends if self.accepts_clients(self.front) else ():
-            if entries := [entry for entry in self.front.list_usable(backend) if _accepts_connections(entry.node)]:
-                serving = (entry for entry in entries if self.can_serve(entry.node))
+        front = self.front
+        is_open = self.accepts_clients(front) or (front and front.node.is_up and front.node.name in overlooked)
+        for backend in self.backends if is_open and self.has_database and not self.is_cache_down else ():
+            if entries := [entry for entry in front.list_usable(backend) if _accepts_connections(entry.node)]:
+                answering = (entry for entry in entries if entry.node.is_up)
+                serving = (each for each in answering if not each.node.fails_requests or each.node.name in overlooked)
                 service[backend] = sum(entry.weight for entry in serving) / sum(entry.weight for entry in entries)
         return service
+
+    def list_used_servers(self) -> list[Node]:
+        return [server for server in self.list_nodes("app") if self.has_clients(server)]
+
+    def list_exposed_servers(self) -> list[str]:
+        """Those that have clients, but must have none: in a downtime, or with a version that the database has not."""
+        unfit = (s for s in self.list_nodes("app") if self.must_keep_clients_out or s.version != self.database_version)
+        return [server.name for server in unfit if self.has_clients(server)]
 
     def has_clients(self, node: Node) -> bool:
         """Whether new clients reach it."""

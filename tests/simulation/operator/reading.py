@@ -1,0 +1,43 @@
+"""Translates what the console shows into the claims that the judge knows. It reads codes and fields, and no text."""
+
+from console.change.values.caveat import Caveat, CaveatCode
+from console.change.values.plan import Plan
+from console.cluster.readiness.failures import predict_failures
+from console.cluster.snapshot import Snapshot
+from tests.simulation.judge import claims
+
+CAVEAT_BY_CODE: dict[CaveatCode, claims.Caveat] = {
+    CaveatCode.ELECTION: "election",
+    CaveatCode.UNTESTED_FILE: "untested file",
+    CaveatCode.MISSING_SERVERS: "missing servers",
+    CaveatCode.HELD_BACKEND: "held backend",
+    CaveatCode.UNPROVED_START: "unproved start",
+}
+
+
+def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_next_step: bool) -> claims.Change:
+    """`earlier_caveats` are those of the run that this plan resumes or rolls back."""
+    texts = (*plan.notes, *plan.impact.considerations, *(step.description for step in plan.steps))
+    caveats = [CAVEAT_BY_CODE[text.code] for text in texts if isinstance(text, Caveat) and text.code]
+    if plan.unreachable_balancers:
+        caveats.append("left out")
+    worse = "unsafe" if plan.impact.grade == "unsafe" else "degraded"
+    grade = "safe" if is_called_safe(plan) else worse
+    return claims.Change(plan.action, plan.target, grade, (*earlier_caveats, *caveats), plan.parameters, is_next_step)
+
+
+def is_called_safe(plan: Plan) -> bool:
+    """Whether a script can confirm it with `--yes` alone."""
+    return plan.is_confirmed_by(None, is_script=True)
+
+
+def read_tolerated_losses(snapshot: Snapshot) -> dict[str, int]:
+    """The numbers of "can lose", by role and for `machine`."""
+    tolerance = snapshot.fault_tolerance
+    counts = {"app": tolerance.app_servers, "member": tolerance.members, "balancer": tolerance.balancers}
+    return counts | {"machine": tolerance.machines or 0}
+
+
+def read_survived_failures(snapshot: Snapshot) -> list[str]:
+    """One node of each machine whose failure readiness calls survived."""
+    return [row.nodes[0] for row in predict_failures(snapshot) if row.is_survived]
