@@ -207,7 +207,8 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
         yield warn_of_missing_servers(name)
     if drained := [server.name for server in snapshot.app_servers if server.admin_states - {Admin.READY}]:
         names = join_names(drained)
-        yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
+        note = f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
+        yield Caveat(note, CaveatCode.FORGOTTEN_HOLDS)
 
 
 def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
