@@ -122,6 +122,12 @@ def _list_actions(role: Role) -> tuple[str, ...]:
     return *COMMON_ACTIONS[role], *RARE_ACTIONS[role]
 
 
+def _cause_need(act: Act) -> Iterator[Fault]:
+    """The fault without which this action would have nothing to do."""
+    if act.action == "release-backup-lock":
+        yield Fault("backup lock", act.target)
+
+
 class _EventGenerator:
     def __init__(self, dice: random.Random, site: Site) -> None:
         self._dice = dice
@@ -202,8 +208,7 @@ class _EventGenerator:
 
     def _act(self) -> Iterator[Event]:
         act = self._choose_action(*self._choose_node())
-        if act.action == "release-backup-lock":
-            yield Fault("backup lock", act.target)
+        yield from _cause_need(act)
         yield from self._disturb(act, 4)
         if act.action in SEQUEL_BY_ACTION and self._dice.random() < 0.5:
             yield from self._cause_fault() if self._dice.random() < 0.5 else ()
@@ -221,7 +226,7 @@ class _EventGenerator:
         yield self._make_act(dice.choice(LEAVING_ACTIONS[role]), dice.choice(self._site.list_nodes(role)))
         for role in dice.sample(ALL_ROLES, len(ALL_ROLES)):
             act = self._choose_action(dice.choice(self._site.list_nodes(role)), role)
-            yield act
+            yield from (*_cause_need(act), act)
             if act.action in SEQUEL_BY_ACTION and dice.random() < 0.7:
                 yield Act(SEQUEL_BY_ACTION[act.action], act.target)
 
@@ -229,6 +234,7 @@ class _EventGenerator:
         """By Ctrl-C or by a fault of any tier. The operator then rolls back or resumes what is unfinished."""
         dice = self._dice
         act = self._choose_action(*self._choose_node())
+        yield from _cause_need(act)
         after_steps = dice.choice((1, 1, 2, 3))
         yield Interrupt(after_steps) if dice.random() < 0.5 else self._choose_fault(after_steps)
         yield from (act, Recover(rolls_back=dice.random() < 0.6))

@@ -61,6 +61,11 @@ def can_know_versions(world: World) -> bool:
     return world.site.reads_versions or (world.has_planned_downtime and not world.list_used_servers())
 
 
+def may_forget_holds(change: Change, before: World) -> bool:
+    """No console can read the holds now, or the only load balancer gets its clients as soon as it starts."""
+    return not before.can_share_state or (before.site.balancer_count == 1 and "forgotten holds" in change.caveats)
+
+
 def is_front_unseen(world: World) -> bool:
     """Without a probe, nothing shows whether a silent load balancer serves its clients."""
     return not world.site.has_probe and world.front is not None and world.front.node.answer_to_console == "silence"

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tests.simulation.judge.claims import Change
 from tests.simulation.judge.comparison import Comparison, settle
-from tests.simulation.judge.exceptions import STEADY_REQUESTS_PER_S, leaves_out_front
+from tests.simulation.judge.exceptions import STEADY_REQUESTS_PER_S, leaves_out_front, may_forget_holds
 from tests.simulation.world.balancers import Balancer, Entry
 from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
@@ -123,7 +123,7 @@ def describe_side_effect(change: Change, world: World, comparison: Comparison) -
     own = {node.name for node in world.list_nodes_of_service(change.target)}
     own_balancers = own & world.balancers.keys()
     with_plan, without_plan = settle(world), settle(comparison.without_plan)
-    if comparison.before.can_share_state:
+    if not may_forget_holds(change, comparison.before):
         for balancer, server in sorted(set(_list_ignored_holds(with_plan)) - set(_list_ignored_holds(without_plan))):
             return f"{balancer} uses {server} again, which an operator has taken out"
     if change.action in ("restart", "resize", "reload") and comparison.before.nodes[change.target].is_up:

@@ -11,6 +11,7 @@ CAVEAT_BY_CODE: dict[CaveatCode, claims.Caveat] = {
     CaveatCode.UNTESTED_FILE: "untested file",
     CaveatCode.MISSING_SERVERS: "missing servers",
     CaveatCode.HELD_BACKEND: "held backend",
+    CaveatCode.FORGOTTEN_HOLDS: "forgotten holds",
     CaveatCode.UNPROVED_START: "unproved start",
 }
 

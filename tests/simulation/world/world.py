@@ -32,6 +32,8 @@ class World:
         """From the operator's consent until the end of the runbook."""
         self.must_keep_clients_out = False
         """From the moment at which all servers are out, until the migration, their planned return, or a client."""
+        self._has_let_clients_in = False
+        """The downtime then ends one tick later, so that the judge sees these clients."""
         for name, role in (site.role_by_node | {name: role for role, name in SPARE_BY_ROLE.items()}).items():
             self._add_node(name, role)
         self.replica_set = ReplicaSet.build(site, self.list_nodes("member"))
@@ -57,7 +59,7 @@ class World:
 
     def tick(self) -> None:
         self.now_s += TICK_S
-        self.must_keep_clients_out = self.must_keep_clients_out and not self.list_used_servers()
+        self.must_keep_clients_out = self.must_keep_clients_out and not self._has_let_clients_in
         for process in self.processes.values():
             process.tick()
         for node in self.nodes.values():
@@ -67,6 +69,7 @@ class World:
             balancer.follow_process(self.nodes)
             balancer.tick(self.is_healthy)
         self.address.tick()
+        self._has_let_clients_in = self.must_keep_clients_out and bool(self.list_used_servers())
 
     def advance(self, duration_s: float) -> None:
         for _ in range(round(duration_s / TICK_S)):
