@@ -1,7 +1,7 @@
 """Makes text from the network safe to show, and formats counts and lists."""
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from difflib import get_close_matches
 from enum import Enum
@@ -20,6 +20,7 @@ MAX_TEXT_LENGTH = 200
 MAX_GRANT_TEXT_LENGTH = 500
 """For a text that ends with the command that grants a missing role: a part of that command is of no use."""
 MAX_DIGITS = 18
+MAX_LISTED_NAMES = 4
 """Python refuses to convert very long numbers."""
 
 # Letters and marks by category, but invisible: str.isprintable accepts them.
@@ -177,3 +178,10 @@ def _may_contain_text(kind: Any) -> bool:
 def _escape(character: str) -> str:
     shown = character.isprintable() and not _INVISIBLE_CHARS.match(character)
     return character if shown else character.encode("unicode_escape").decode()
+
+
+def abbreviate_names(names: Sequence[str]) -> str:
+    """All names, or the first one and the number of the others."""
+    if len(names) <= MAX_LISTED_NAMES:
+        return join_names(names)
+    return f"{names[0]} and {pluralize(len(names) - 1, 'other node')}"

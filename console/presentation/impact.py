@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from console.cluster.fault_tolerance.impact import Impact
 from console.cluster.fault_tolerance.redundancy import Redundancy
-from console.cluster.fault_tolerance.whatif import Impact
 from console.presentation.lines import Line, Span
 from console.presentation.rows import StatusLevel
 

@@ -3,7 +3,7 @@
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.values.action import CurrentParameterValues
 from console.change.values.plan import Check, Plan, Step
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.fault_tolerance.impact import Impact, SafetyGrade
 from console.cluster.text import join_names
 from console.presentation.rows import Row, Section, Status, StatusLevel, make_note_row
 

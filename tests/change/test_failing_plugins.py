@@ -12,7 +12,7 @@ import pytest
 from console import api
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.values.plan import PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.polling.source import RETRY_PERIOD_S
 from console.ports.interface import PROTOCOL_BY_PORT
 from console.session import Session

@@ -5,11 +5,11 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_in_maint
-from console.cluster.fault_tolerance.whatif import assess_impact
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.headroom.recommendations import advise
+from console.cluster.prediction import simulate_member_down, simulate_server_in_maint
 from console.cluster.snapshot import Health, Load, Snapshot
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.pictures import assess_snapshot, calm, with_member, with_members, with_server
 
 WRONG = re.compile(

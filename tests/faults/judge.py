@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from console.change.journal import Record
 from console.change.operations.pools.operations import to_backend_server
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Snapshot
 from console.session import Session
 from tests.faults.disturber import Faults

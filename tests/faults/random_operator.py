@@ -13,7 +13,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.planning.registry import ACTIONS
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.session import Session
 from console.values.outcome import Outcome
 from tests.faults.judge import Judge

@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.journal import JOURNAL_FILE, verify_chain
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from plugins.memory import World
 from tests.change.action_cases import complete
 from tests.change.memory_session import memory_session

@@ -7,7 +7,7 @@ from textual.geometry import Size
 
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.values.plan import PlanError
-from console.cluster.fault_tolerance.redundancy import measure_quorum
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Snapshot
 from console.config.clusterfile import ClusterFile, ClusterFileError

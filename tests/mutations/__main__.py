@@ -30,7 +30,16 @@ SOURCES = (
     "console/change/operations/members/member_state.py",
     "console/change/operations/members/stop_checks.py",
     "console/change/operations/nodes/host_checks.py",
+    "console/change/planning/grading.py",
+    "console/change/planning/judgement.py",
+    "console/change/actions/balancers/handover.py",
+    "console/change/repair/*.py",
     "console/cluster/fault_tolerance/*.py",
+    "console/cluster/prediction.py",
+    "console/cluster/repair/*.py",
+    "console/cluster/replication/*.py",
+    "console/cluster/routing/*.py",
+    "console/cluster/site_model/*.py",
 )
 TESTS = ("tests/change", "tests/cluster", "tests/reference_rules", "tests/test_shared_machines.py")
 IGNORED_TESTS = ("tests/change/journal", "tests/change/runbook", "tests/cluster/test_growth.py")

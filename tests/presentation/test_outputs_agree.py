@@ -26,6 +26,7 @@ from console.presentation.status_json import status_to_json
 from console.tui.screens.plan.text import draw_plan
 from console.tui.widgets.rows import draw_sections
 from console.values.times import format_time
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import AT, calm, draining, failing, primary_lost, unknown, with_member, with_spares
 from tests.tui.fakes import StillSession, opened
 
@@ -44,7 +45,7 @@ PLANS = {
 def make_plan(result: str) -> Plan:
     name, target, snapshot = PLANS[result]
     action = find_action(name)
-    plan = action.make_plan(snapshot, target, action.parse_parameters({}))
+    plan = make_graded_plan(action, snapshot, target, action.parse_parameters({}))
     return replace(plan, steps=tuple(replace(step, command="first command") for step in plan.steps))
 
 

@@ -5,12 +5,13 @@ from typing import Any
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
 from console.presentation.plan_json import plan_to_json
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_member
 
 
 def make_document(name: str, target: str, snapshot: Snapshot) -> dict[str, Any]:
     action = find_action(name)
-    return plan_to_json(action.make_plan(snapshot, target, action.parse_parameters({})))
+    return plan_to_json(make_graded_plan(action, snapshot, target, action.parse_parameters({})))
 
 
 def test_a_failed_check_that_does_not_refuse_the_plan_is_ok_with_a_warning() -> None:

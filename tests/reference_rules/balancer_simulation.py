@@ -9,7 +9,7 @@ from console.change.operations.nodes.operations import Resize, StartOrStopServic
 from console.change.values.operation import Operation, Wait
 from console.change.values.plan import Plan
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic

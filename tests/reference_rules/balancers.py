@@ -84,12 +84,6 @@ def move_address(site: Site, target: int) -> str:
     return hand_over(site, target) if site.hosts[target].vrrp in ("holder", "unknown") else YES
 
 
-def grade_of_move(site: Site, target: int) -> str:
-    """Connections break, which is no loss if the holder serves nobody and its successor does."""
-    is_repair = not site.hosts[target].serves and not any(h.banned for h in site.hosts if h.vrrp == "standby")
-    return "safe" if is_repair else "degraded"
-
-
 def restart(site: Site, target: int) -> str:
     return hand_over(site, target) if site.hosts[target].up else "it is already stopped"
 

@@ -27,11 +27,6 @@ def resync(state: State, target: int) -> str:
     return YES if reference.has_other_majority(state, target, {target}) else "no majority of others has the data"
 
 
-def grade_of_resync(state: State, target: int) -> str:
-    """Never safe, also for a member that is down: it may have writes that no other member has."""
-    return "unsafe" if reference.grade_of_lost_member(state, target) == "unsafe" else "degraded"
-
-
 def delete_old_data(state: State, target: int) -> str:
     if not (state.members[target].up or state.members[target].missed):
         return "its directory cannot be identified"

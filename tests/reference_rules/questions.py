@@ -13,12 +13,6 @@ from console.change.planning.planner import make_plan
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
-from console.cluster.fault_tolerance.simulation import (
-    simulate_member_down,
-    simulate_member_removed,
-    simulate_server_in_maint,
-)
-from console.cluster.fault_tolerance.whatif import assess_impact
 from console.cluster.snapshot import Snapshot
 from console.config.clusterfile import ClusterFile
 from console.instances.plugin_instances import PluginInstances
@@ -33,7 +27,6 @@ from tests.reference_rules.states import State
 
 Target = Literal["set", "member", "successor", "server", "spare member", "spare server", "balancer", "any target"]
 Rule = Callable[[State, int], str]
-GRADES = ("safe", "degraded", "unsafe")
 UNSAFE, NEEDLESS, VIOLATION = "unsafe allowed", "safe refused", "violations"
 REPAIRED, DEAD_END = "repaired", "dead ends"
 PROBLEMS = (UNSAFE, NEEDLESS, VIOLATION, DEAD_END)
@@ -53,11 +46,6 @@ class Tally:
         self.counts[kind] += 1
         self.examples.setdefault(kind, f"{description}: {state}")
 
-    def compare_grades(self, target: str, found: str, expected: str, state: State) -> None:
-        if found != expected:
-            kind = UNSAFE if GRADES.index(found) < GRADES.index(expected) else NEEDLESS
-            self.add_problem(kind, f"{target}: graded {found}, expected {expected}", state)
-
     def merge(self, other: "Tally") -> None:
         self.counts.update(other.counts)
         self.examples = other.examples | self.examples
@@ -72,8 +60,6 @@ class Question:
     rule: Rule | None = None
     """None: only the steps of the allowed plans are checked."""
     parameters: Mapping[str, ParameterValue] = field(default_factory=dict)
-    grade: Rule | None = None
-    """The grade of an allowed plan; None: it must only fit the steps."""
 
     @property
     def name(self) -> str:
@@ -107,8 +93,6 @@ class Question:
             )
         tally.counts["allowed"] += not plan.blocking_checks
         if not plan.blocking_checks and plan.steps:
-            if self.grade:
-                tally.compare_grades(target, plan.impact.grade, self.grade(state, number), state)
             simulation = (BalancerSimulation if self.about == "balancer" else Simulation)(state, plan)
             if violation := simulation.find_violation():
                 tally.add_problem(VIOLATION, violation, state)
@@ -155,19 +139,6 @@ class BalancerQuestion(Question):
         super().ask(state, make_snapshot(state), number, target, tally)
 
 
-@dataclass(frozen=True, kw_only=True)
-class WhatIf(Question):
-    """The grade of a loss."""
-
-    assume: Callable[[Snapshot, str], Snapshot]
-
-    def ask(self, state: State, snapshot: Snapshot, number: int, target: str, tally: Tally) -> None:
-        tier = "app" if self.about == "server" else "replica_set"
-        found, expected = assess_impact(snapshot, self.assume(snapshot, target), tier).grade, self.rule(state, number)
-        tally.counts["asked"] += 1
-        tally.compare_grades(target, found, expected, state)
-
-
 @cache
 def _make_plugins() -> PluginInstances:
     """The planner only asks them for the text of commands, so all nodes can share those of the cluster in memory."""
@@ -190,24 +161,22 @@ def _make_plugins() -> PluginInstances:
 TABLE = (
     Question("step-down", "set", reference.step_down),
     Question("step-down", "successor"),
-    Question("drain", "server", reference.drain, grade=reference.grade_of_withdrawn_server),
-    Question("maint", "server", reference.maint, grade=reference.grade_of_withdrawn_server),
-    Question("ready", "server", reference.ready, grade=reference.grade_of_returned_server),
-    Question("remove-server", "server", reference.maint, grade=reference.grade_of_stopped_server),
+    Question("drain", "server", reference.drain),
+    Question("maint", "server", reference.maint),
+    Question("ready", "server", reference.ready),
+    Question("remove-server", "server", reference.maint),
     Question("set-weight", "server", reference.drain, {"weight": 0}),
     Question("remove-member", "member", reference.remove_member),
     Question("set-priority", "member", reference.never_primary, {"priority": 0}),
     Question("freeze", "member", reference.freeze),
     Question("unfreeze", "member", reference.freeze),
     Question("add-secondary", "spare member", reference.add_secondary),
-    Question("force-reconfigure", "member", reference.force_reconfigure, grade=lambda *_: "unsafe"),
-    Question(
-        "add-server", "spare server", reference.add_server, {"weight": 10}, grade=reference.grade_of_returned_server
-    ),
-    Question("restart", "member", reference.turn_member, grade=reference.grade_of_restarted_member),
-    Question("restart", "server", reference.turn_server, grade=reference.grade_of_restarted_server),
-    Question("stop", "member", reference.stop_member, grade=reference.grade_of_stopped_member),
-    Question("stop", "server", reference.stop_server, grade=reference.grade_of_stopped_server),
+    Question("force-reconfigure", "member", reference.force_reconfigure),
+    Question("add-server", "spare server", reference.add_server, {"weight": 10}),
+    Question("restart", "member", reference.turn_member),
+    Question("restart", "server", reference.turn_server),
+    Question("stop", "member", reference.stop_member),
+    Question("stop", "server", reference.stop_server),
     Question("start", "member", reference.start_member),
     Question("start", "server", reference.start_server),
     Question("resize", "member", reference.turn_member, {"cpus": 2}),
@@ -222,7 +191,7 @@ TABLE = (
         {"memory": "32GiB", "disk": "200GiB"},
         properties={"resizes_live": True},
     ),
-    Maintenance("resync", "member", maintenance.resync, grade=maintenance.grade_of_resync),
+    Maintenance("resync", "member", maintenance.resync),
     Maintenance("delete-old-data", "member", maintenance.delete_old_data, properties={"data": "old and new"}),
     Maintenance("resize-oplog", "member", maintenance.enlarge_oplog, {"size": "4GiB", "hours": 72}),
     Maintenance("rotate-certificates", "member", maintenance.rotate_certificates),
@@ -235,15 +204,12 @@ TABLE = (
     ),
     Maintenance("release-backup-lock", "member", maintenance.release_backup_lock, properties={"locked": True}),
     Question("raise-compatibility", "set", maintenance.raise_compatibility),
-    BalancerQuestion("move-address", "balancer", balancers.move_address, grade=balancers.grade_of_move),
+    BalancerQuestion("move-address", "balancer", balancers.move_address),
     BalancerQuestion("reload", "balancer", balancers.reload),
     BalancerQuestion("stop", "balancer", balancers.stop),
     BalancerQuestion("start", "balancer", balancers.start),
     BalancerQuestion("restart", "balancer", balancers.restart),
     BalancerQuestion("resize", "balancer", balancers.restart, {"cpus": 2}),
-    WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=simulate_member_down),
-    WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=simulate_member_removed),
-    WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=simulate_server_in_maint),
 )
 
 

@@ -43,7 +43,7 @@ It imports nothing of the program that it checks, and uses abstract states only.
 """
 
 from collections import Counter
-from collections.abc import Callable, Set
+from collections.abc import Set
 from dataclasses import dataclass
 from itertools import combinations
 
@@ -356,148 +356,6 @@ def count_spare_machines(state: State) -> int:
     return next(count for count in counts if not all(map(survives, combinations(machines, count)))) - 1
 
 
-def grade_of_lost_member(state: State, target: int) -> str:
-    """`safe`, `degraded` or `unsafe`: the member is down, but stays in the configuration."""
-    return _grade_of_set(state, lambda gone: _left(state, {target} | gone))
-
-
-def grade_of_stopped_member(state: State, target: int) -> str:
-    """As for a restart; but the members that may recover by themselves must remain a majority, or all in an outage."""
-    voters = [number for number, m in enumerate(state.members) if m.votes and not m.newly_added]
-    hopes = [number for number in voters if state.members[number].up or state.members[number].stuck]
-    grade = grade_of_restarted_member(state, target)
-    is_needed = len(hopes) == len(voters) // 2 + 1 or not _has_writes(state)
-    return "degraded" if grade == "safe" and target in hopes and is_needed else grade
-
-
-def _has_writes(state: State) -> bool:
-    return bool(state.primaries) and _left(state, frozenset()).takes_writes
-
-
-def grade_of_restarted_member(state: State, target: int) -> str:
-    return "safe" if is_proved_lost(state, target) else grade_of_lost_member(state, target)
-
-
-def grade_of_removed_member(state: State, target: int) -> str:
-    """`safe`, `degraded` or `unsafe`: the member leaves the configuration."""
-    return _grade_of_set(state, lambda gone: _left(_remove(state, target), gone))
-
-
-def grade_of_lost_server(state: State, target: int) -> str:
-    """`safe`, `degraded` or `unsafe`: the server gets no more traffic."""
-    servers = range(len(state.servers))
-    if not _served(state, frozenset({target})):
-        return "unsafe"
-    if not all(_served(state, frozenset({target, other})) for other in servers):
-        return "degraded"
-    return "degraded" if _exposes_domain(state, target) else "safe"
-
-
-def grade_of_returned_server(state: State, _: int) -> str:
-    """Nothing is taken away; only what an unreachable load balancer does is unknown."""
-    return "degraded" if any(b.silent and not b.up for b in state.balancers) else "safe"
-
-
-def grade_of_restarted_server(state: State, target: int) -> str:
-    """By the backends in which it may answer clients now."""
-    others = [server for number, server in enumerate(state.servers) if number != target]
-    used = [place for place in _list_places(state, target) if gets_clients(place)]
-    if state.servers[target].failing or not used:
-        return "degraded" if _is_waiting_last_server(state, target) else grade_of_returned_server(state, target)
-    left = min(sum(_serves(other, place.balancer, place.backend) for other in others) for place in used)
-    if not left:
-        return "unsafe"
-    if _relieves_failing_peer(state, target) or _is_waiting_last_server(state, target):
-        return "degraded"
-    return (
-        "safe" if left > 1 and all(b.up for b in state.balancers) and not _exposes_domain(state, target) else "degraded"
-    )
-
-
-def grade_of_withdrawn_server(state: State, target: int) -> str:
-    """As for a restart; but a backend that is left without a ready server cannot recover by itself."""
-    grade = grade_of_restarted_server(state, target)
-    is_missed = _is_last_server(state, target) or _relieves_failing_peer(state, target)
-    return "degraded" if grade == "safe" and is_missed else grade
-
-
-def grade_of_stopped_server(state: State, target: int) -> str:
-    """As for a drain; but the only living server of a backend is missed even if it is out of service now."""
-    living = [_list_living_backends(state, number, only_ready=False) for number in range(len(state.servers))]
-    is_last = living.pop(target).difference(*living)
-    grade = grade_of_withdrawn_server(state, target)
-    return "degraded" if grade == "safe" and is_last else grade
-
-
-def _is_waiting_last_server(state: State, target: int) -> bool:
-    """In this model, every server that runs answers its health check, if only with an error."""
-    is_waiting = state.servers[target].running and bool(state.members) and not _has_writes(state)
-    return is_waiting and _is_last_server(state, target)
-
-
-def _is_last_server(state: State, target: int) -> bool:
-    """One of its backends has no other ready server, or none that is seen to live."""
-    ready_in = [
-        {
-            (place.balancer, place.backend)
-            for place in _list_places(state, n)
-            if place.admin == "ready" and not place.backup
-        }
-        for n in range(len(state.servers))
-    ]
-    return bool(ready_in.pop(target).difference(*ready_in)) or _is_last_hope(state, target)
-
-
-def _is_last_hope(state: State, target: int) -> bool:
-    """It runs, and is ready in a backend in which no other ready server is seen to live."""
-    own = {(p.balancer, p.backend) for p in _list_places(state, target) if p.admin == "ready" and not p.backup}
-    others = (_list_living_backends(state, n, only_ready=True) for n in range(len(state.servers)) if n != target)
-    return state.servers[target].running and bool(own.difference(*others))
-
-
-def _relieves_failing_peer(state: State, target: int) -> bool:
-    """It runs and is ready, so it may answer some of the requests that would otherwise fail on a peer."""
-    failing = {
-        number: {(place.balancer, place.backend) for place in _list_places(state, number) if gets_clients(place)}
-        for number, server in enumerate(state.servers)
-        if server.failing
-    }
-    own = {(place.balancer, place.backend) for place in _list_places(state, target) if place.admin == "ready"}
-    own -= failing.pop(target, set())
-    return state.servers[target].running and any(own & backends for backends in failing.values())
-
-
-def _list_living_backends(state: State, number: int, *, only_ready: bool) -> set[tuple[str, str]]:
-    server = state.servers[number]
-    places = [place for place in _list_places(state, number) if server.running and not place.backup]
-    seen = [place for place in places if server.says != "unknown" or place.check == "up"]
-    return {(p.balancer, p.backend) for p in seen if not only_ready or (p.admin == "ready" and p.weight)}
-
-
-def _exposes_domain(state: State, target: int) -> bool:
-    """Whether the loss of a failure domain or a machine stops the service only without this server."""
-    for domain in _domains(state):
-        gone = frozenset(
-            number for number, server in enumerate(state.servers) if domain in (server.domain, server.machine)
-        )
-        dead = frozenset(f"lb{n + 1}" for n, b in enumerate(state.balancers) if domain in (b.domain, b.machine))
-        if _served(state, gone, dead) and not _served(state, gone | {target}, dead):
-            return True
-    return False
-
-
-def _grade_of_set(state: State, left: Callable[[frozenset[int]], Left]) -> str:
-    if not left(frozenset()).takes_writes:
-        return "unsafe"
-    if not all(left(frozenset({other})).takes_writes for other, m in enumerate(state.members) if m.up):
-        return "degraded"
-    for domain in _domains(state):
-        gone = frozenset(number for number, m in enumerate(state.members) if domain in (m.domain, m.machine))
-        if _left(state, gone).takes_writes and not left(gone).takes_writes:
-            return "degraded"
-    return "safe"
-
-
 def _left(state: State, gone: Set[int]) -> Left:
     """The Primary stays if it reaches the voters; otherwise the worst candidate wins."""
     running = _find_running(state, gone)
@@ -691,8 +549,3 @@ def _served(state: State, gone: frozenset[int], dead: frozenset[str] = frozenset
     backends = {(p.balancer, p.backend) for s in state.servers for p in s.places if p.balancer in answering}
     left = [server for number, server in enumerate(state.servers) if number not in gone]
     return bool(backends) and all(any(_serves(server, *where) for server in left) for where in backends)
-
-
-def _domains(state: State) -> set[str]:
-    things: tuple[M | S | B, ...] = (*state.members, *state.servers, *state.balancers)
-    return {name for thing in things for name in (thing.domain, thing.machine)} - {""}

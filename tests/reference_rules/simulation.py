@@ -11,7 +11,7 @@ from console.change.operations.pools.proofs import ServesTraffic
 from console.change.operations.pools.session_wait import NoSessions
 from console.change.values.plan import Plan, Step
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from tests.reference_rules import reference
 from tests.reference_rules.operations import EFFECTS, Violation, admit_requests, finish_requests, finish_sync, require
 from tests.reference_rules.pictures import OLD_S, picture, server_name

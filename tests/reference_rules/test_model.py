@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from console.change.planning.registry import find_action
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.reference_rules import reference
 from tests.reference_rules.__main__ import list_problems
 from tests.reference_rules.agreement import assert_agreement
@@ -71,17 +72,22 @@ def test_a_part_of_the_pools_with_a_lost_load_balancer() -> None:
 def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str) -> None:
     server, action = S(places=tuple(Place(balancer=lb, backend="app") for lb in ("lb1", "lb2"))), find_action(name)
     states = (State(servers=(server,) * 3, balancers=(B(), B(up=up))) for up in (True, False))
-    assert [action.make_plan(picture(state), "app1", action.parse_parameters({})).text_to_type for state in states] == [
+    assert [
+        make_graded_plan(action, picture(state), "app1", action.parse_parameters({})).text_to_type for state in states
+    ] == [
         None,
         "app1",
     ]
 
 
-@pytest.mark.parametrize(("primaries", "grade"), [((0,), "safe"), ((), "degraded")])
-def test_the_restart_of_a_last_server_that_may_only_wait_for_writes(primaries: tuple[int, ...], grade: str) -> None:
+@pytest.mark.parametrize(("primaries", "text_to_type"), [((0,), None), ((), "app1")])
+def test_the_restart_of_a_last_server_that_may_only_wait_for_writes(
+    primaries: tuple[int, ...], text_to_type: str | None
+) -> None:
     server = S(says="down", places=(Place(balancer="lb1", backend="app", check="down"),))
     state = State(members=(FULL,) * 3, primaries=primaries, servers=(server,), balancers=(B(),))
-    assert reference.grade_of_restarted_server(state, 0) == grade
+    action = find_action("restart")
+    assert make_graded_plan(action, picture(state), "app1", action.parse_parameters({})).text_to_type == text_to_type
     assert_agreement([state])
 
 
@@ -120,7 +126,6 @@ def test_only_configurations_that_mongodb_accepts_are_evaluated() -> None:
 @pytest.mark.parametrize(
     ("name", "target", "real", "reported", "problems"),
     [
-        ("what if lost (member)", "db2", (FULL, LOST), (FULL, FULL), {UNSAFE}),
         ("step-down (set)", "", (LOST, LOST), (FULL, FULL), {UNSAFE, VIOLATION}),
         ("step-down (set)", "", (FULL, LOST), (LOST, LOST), {NEEDLESS}),
     ],

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.operations.nodes.operations import StartOrStopService
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from tests.reference_rules.pictures import picture
 from tests.reference_rules.questions import Question
 from tests.reference_rules.simulation import Simulation

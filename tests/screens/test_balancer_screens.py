@@ -7,8 +7,8 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
 from console.change.values.events import Event, EventKind
-from console.cluster.fault_tolerance.simulation import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic

@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.repair.search import RepairSearch
-from console.cluster.fault_tolerance.simulation import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.repair.attempts import Attempt, Attempts
 from console.cluster.snapshot import Admin, Health, Hold, ServiceState, Snapshot
 from console.cluster.snapshot.evidence import Evidence, Quote

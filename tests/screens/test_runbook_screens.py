@@ -15,7 +15,7 @@ from console.change.runbook.format import StageTable
 from console.change.runbook.operator import DEFAULT_CHOICES, OperatorChoice, RunbookEvent, StageQuestion, StageTask
 from console.change.values.events import Event, EventKind
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.simulation import simulate_member_down
+from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen

@@ -196,7 +196,7 @@ CASES = {
     "the stop of a recovering member that writes need": (
         Site(),
         [Fault("slow start", "db2"), Wait(12), Fault("backup lock", "db3"), Wait(12), Act("stop", "db2")],
-        "writes may need db2",
+        "if db2 recovers, writes fail with this change",
     ),
     "one server hangs during an election": (
         Site(admin_servers=("app1",)),
@@ -348,7 +348,7 @@ CASES = {
     "servers that have just returned to a failing backend": (
         Site(shares_machines=True, shares_service=True, names_members=True, checks_database=True),
         [Fault("errors", "app1"), Wait(12), Fault("slow start", "db1"), Wait(12), Act("maint", "app2")],
-        "maint app2: DEGRADED, requests fail",
+        "maint app2: DEGRADED, if app1 fails its requests",
     ),
     "a backend's only server exits just after the stop of a member": (
         Site(server_count=2, shares_machines=True, admin_servers=("app1",), requests_per_s=0.0),
@@ -870,12 +870,12 @@ CASES = {
     "the stop of a recovering member ends the last seconds of service": (
         Site(has_probe=False),
         [Fault("dead machine", "db3"), Wait(12), Fault("slow start", "db2"), Wait(1), Act("stop", "db2")],
-        "service cannot return by itself",
+        "if db2 recovers, writes fail with this change",
     ),
     "the database recovers during the restart of a backend's only server": (
         Site(admin_servers=("app1",), checks_database=True, has_probe=False),
         [Act("stop", "db2"), Fault("slow start", "db1"), Wait(30), Act("restart", "app1")],
-        "the database may return before it",
+        "if the database returns first",
     ),
     "one server hangs, and the other one is in maintenance without a weight": (
         Site(server_count=2),
@@ -1049,6 +1049,26 @@ CASES = {
         Site(),
         [Fault("errors", "app1", after_steps=14), FollowRunbook("update-with-downtime")],
         "failed: app1 has failed",
+    ),
+    "a new console meets a failing server on a quiet site": (
+        Site(requests_per_s=0.5, has_probe=False),
+        [Fault("errors", "app2"), Wait(130), Reopen(), Act("maint", "app3")],
+        "maint app3: DEGRADED",
+    ),
+    "a spare that an update has left out": (
+        Site(reads_versions=True),
+        [FollowRunbook("update-with-downtime"), Act("add-server", "app9", {"hold": "1s"})],
+        "DEGRADED, app9 has the older version",
+    ),
+    "a member is killed during its start": (
+        Site(),
+        [Fault("crash", "db1"), Fault("crash", "db1", after_steps=2), FollowCard(2)],
+        "then start db1",
+    ),
+    "the only server of a backend recovers beside the holder of the address": (
+        Site(shares_machines=True, shares_service=True, admin_servers=("app1",)),
+        [Act("stop", "db1"), Fault("hang", "db3"), Wait(20), FollowCard()],
+        "done: Start db1",
     ),
     "a reload without a standby": (
         Site(balancer_count=1),

@@ -18,7 +18,7 @@ from tests.simulation.world.site import Site
 
 pytestmark = pytest.mark.thorough
 
-TOLERANCE_FUNCTION = "console.cluster.merging.observation_store.measure_tolerance_with_access"
+TOLERANCE_FUNCTION = "console.cluster.merging.observation_store.measure_fault_tolerance"
 
 
 def find_violation(site: Site, events: list[Event]) -> str:

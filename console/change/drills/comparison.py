@@ -7,8 +7,6 @@ from msgspec.structs import replace
 
 from console.change.actions.members import step_down
 from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
-from console.change.values.abridged import Abridged
-from console.change.values.caveat import CaveatCode
 from console.change.values.plan import Plan
 from console.cluster.replication.database_access import (
     find_missing_option,
@@ -22,6 +20,8 @@ from console.cluster.text import inflect
 from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import supports
 from console.ports.protocols import AdvisesOnStepDown
+from console.values.abridged import Abridged
+from console.values.caveat import CaveatCode
 from console.values.times import format_date
 
 MAX_COMPARED_RESULTS = 5

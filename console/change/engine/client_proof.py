@@ -9,8 +9,8 @@ that, because old connections survive a reload, and a client that rejects a cert
 3. A probe that failed completely before the run cannot fail the run. The result says if it still fails.
 4. A missing answer is not measured while the counters show served clients, or while this console is too slow.
 5. If no probe can measure, the counters must show an answer after the last change, or else the result is not measured.
-   If steady traffic has ended with the change of a load balancer that has clients, the run has failed. Traffic is
-   steady if it outlasts the loading of a page.
+   If steady traffic has ended with the change of a load balancer that had or got the clients, the run has failed.
+   Traffic is steady if it outlasts the loading of a page.
 6. A reloaded standby has no clients yet, so it must still pass its own test.
 7. The errors of a planned downtime excuse nothing. The first server that returns has failed if it fails most of its
    requests, or if nothing succeeds while a probe fails.
@@ -91,7 +91,9 @@ class ClientProof:
         """Before the run, for rule 5. It takes some seconds, but only if the counters will have to decide."""
         snapshot = self._poller.snapshot()
         balancer = snapshot.find_balancer_of_service(plan.target)
-        if not (balancer and plan.steps) or is_standby(snapshot, balancer) or any(map(_has_worked, snapshot.probes)):
+        if not (balancer and plan.steps) or any(map(_has_worked, snapshot.probes)):
+            return
+        if _is_standby(snapshot, plan.target) and not any(step.op.started_failover for step in plan.steps):
             return
         traffic = snapshot.availability.requests.traffic
         rate_per_s = min(traffic.succeeded_per_s, traffic.served / max(1.0, traffic.window_s))
@@ -123,7 +125,7 @@ class ClientProof:
             return ClientResult(failure=f"clients would fail on {plan.target} ({fault})")
         if any(result.is_measured for result in results):
             return _choose_note(results)
-        counted = await self._judge_counters()
+        counted = await self._judge_counters(plan)
         return counted if counted.failure or not results else _choose_note(results)
 
     async def measure_first_return(self, plan: Plan, server: ReturnedServer) -> ClientResult:
@@ -203,9 +205,10 @@ class ClientProof:
         are_clients_served = requests.traffic.succeeded_per_s > MIN_CLIENT_REQUESTS_PER_S
         return not any(map(is_conclusive_failure, failures)) and (are_clients_served or is_console_impaired(snapshot))
 
-    async def _judge_counters(self) -> ClientResult:
+    async def _judge_counters(self, plan: Plan) -> ClientResult:
         """Rule 5. Errors in the counters are found after each step, by service_guard.py."""
-        if rate_per_s := self._steady_rate_per_s:
+        has_had_clients = not all(_is_standby(each, plan.target) for each in (self.before, self._poller.snapshot()))
+        if has_had_clients and (rate_per_s := self._steady_rate_per_s):
             if await self._wait_for_new_answer(RATE_WINDOW_S):
                 return ClientResult()
             if _are_all_clients_counted(self._poller.snapshot()):
@@ -247,6 +250,11 @@ def _leads_to_clients(prober: Prober, snapshot: Snapshot) -> bool:
     if balancer is None:
         return True
     return balancer.health is not Health.DOWN and not is_balancer_out_of_vip_rotation(snapshot, balancer.name)
+
+
+def _is_standby(snapshot: Snapshot, name: str) -> bool:
+    balancer = snapshot.find_balancer_of_service(name)
+    return balancer is not None and is_standby(snapshot, balancer)
 
 
 def _explain_missing_answers(snapshot: Snapshot) -> str:

@@ -15,7 +15,7 @@ from console.change.operations.nodes.host_checks import check_hosts, list_step_i
 from console.change.planning.judgement import has_impact_ahead, judge_operations
 from console.change.values.events import EventKind
 from console.change.values.plan import Check, Step, describe_blocking_checks
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 from console.system.waiting import wait_until

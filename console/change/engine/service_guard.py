@@ -33,7 +33,7 @@ from console.change.values.operation import Operation
 from console.change.values.plan import Plan, Step
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions
 from console.cluster.availability.returned_server import ReturnedServer
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Snapshot, SuccessState
 from console.cluster.snapshot.services import list_service_nodes
 from console.polling.polling import Poller

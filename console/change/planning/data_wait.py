@@ -11,7 +11,7 @@ from console.change.planning.host_checks import list_host_inspections, list_ques
 from console.change.planning.registry import find_action
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import CacheQuestion, ExtraReads, Question, StartQuestion

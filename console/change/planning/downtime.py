@@ -20,7 +20,7 @@ from console.change.operations.pools.skipped_balancers import find_skipped_balan
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan, merge_checks
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.routing.downtime import (
     has_server_in_regular_service,
     is_in_downtime,
@@ -84,9 +84,8 @@ def _warn_of_clients(snapshot: Snapshot, plan: Plan) -> Plan:
     harm = f"clients would reach {plan.target}, whose version may not fit the database"
     if snapshot.find_balancer_of_service(plan.target):
         harm = f"{plan.target} may send clients to servers that do not fit the database"
-    risk = f"{downtime}, and {harm}"
-    summary = risk if plan.impact.grade is SafetyGrade.SAFE else f"{risk}; {plan.impact.summary}"
-    return replace(plan, impact=plan.impact.degrade(summary), may_end_downtime=is_in_downtime(snapshot))
+    plan = plan.add_risk(RiskKind.CLIENT_HARM, f"{downtime}, and {harm}")
+    return replace(plan, may_end_downtime=is_in_downtime(snapshot))
 
 
 def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str:

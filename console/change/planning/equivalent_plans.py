@@ -17,10 +17,8 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.handover import assess_balancer_downtime
-from console.change.actions.maintenance.checks import assess_no_downtime_change
 from console.change.actions.members.candidate import MAX_VOTERS
-from console.change.actions.members.configuration import check_reconfig, check_write_concern, warn_if_even_voters
+from console.change.actions.members.configuration import check_reconfig, check_write_concern, list_even_voter_risks
 from console.change.actions.nodes.service import can_redirect_traffic, find_node
 from console.change.actions.pools.checks import check_health
 from console.change.operations.balancers.checks import check_handover
@@ -33,10 +31,11 @@ from console.change.operations.nodes.operations import Resize, StartOrStopServic
 from console.change.operations.pools.operations import SetAdminState, SetWeights, to_backend_server
 from console.change.operations.pools.proofs import find_pool_member
 from console.change.planning.data_wait import PlanFactory
+from console.change.planning.grading import grade_no_change, grade_operation
 from console.change.values.action import ParameterValue, select_downtime_mark
 from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Snapshot
@@ -104,7 +103,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
         elif op.verb == "start" and not (observed and observed.is_running):
             yield self._make_plan("start", op.node)
         elif op.verb == "stop" and predicted and predicted.state is not ServiceState.STOPPED:
-            impact = assess_balancer_downtime(self.predicted, predicted)
+            impact = grade_operation(self.predicted, op)
             yield Plan(title=self.plan.title, checks=check_handover(self.predicted, predicted), impact=impact)
 
     def _plan_admin_state(self, op: SetAdminState) -> Iterator[Plan]:
@@ -167,7 +166,11 @@ class EquivalentPlanner(Immutable, kw_only=True):
             elif config and not (member and member.state is MemberState.REMOVED):
                 reason = "it does not answer as a removed member, and an initial sync would delete them"
                 checks += (Check.from_failed_read(f"databases on {address}", reason),)
-        yield Plan(title=self.plan.title, checks=checks, impact=assess_no_downtime_change(self.predicted))
+        yield Plan(
+            title=self.plan.title,
+            checks=checks,
+            impact=grade_no_change(self.predicted, "replica_set", "no member is stopped"),
+        )
 
     def _plan_vote(self, op: Reconfigure) -> Plan:
         """One more working voter takes nothing away, but the other voters may have changed during its sync."""
@@ -181,7 +184,11 @@ class EquivalentPlanner(Immutable, kw_only=True):
         )
         checks = (limit, *check_write_concern(self.observed.replica_set, op.after))
         was_safe = self.plan.impact.grade is SafetyGrade.SAFE
-        impact = warn_if_even_voters(self.plan.impact, voters) if was_safe else self.plan.impact
+        impact = (
+            grade_operation(self.predicted, op, "replica_set", list_even_voter_risks(voters))
+            if was_safe
+            else self.plan.impact
+        )
         return Plan(title=self.plan.title, checks=checks, impact=impact)
 
     def _plan_size(self, op: Resize) -> Iterator[Plan]:

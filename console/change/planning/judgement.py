@@ -28,11 +28,14 @@ from console.change.operations.nodes.shared_service import list_work
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.equivalent_plans import EquivalentPlanner
+from console.change.planning.grading import grade_no_change
 from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold, Step, merge_checks
+from console.cluster.fault_tolerance.change import Change
+from console.cluster.fault_tolerance.grade import grade_change
+from console.cluster.fault_tolerance.impact import Impact, SafetyGrade, find_worst_impact
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
-from console.cluster.fault_tolerance.simulation import simulate_node_started
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact, find_worst_impact
+from console.cluster.prediction import simulate_node_started, simulate_server_ready
 from console.cluster.replication.successors import ignore_transient_lag
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
 from console.values.immutable import Immutable
@@ -80,7 +83,11 @@ def judge_operations(
     impacts = [replace(equivalent.impact, before=measure_redundancy(snapshot)) for equivalent in equivalents]
     if is_rollback:
         impacts += _assess_lost_cure(plan, operations, snapshot)
-        impact = find_worst_impact(impacts) if impacts else _assess_unchanged_service(snapshot)
+        impact = (
+            find_worst_impact(impacts)
+            if impacts
+            else grade_no_change(snapshot, "app", "nothing is taken out of service")
+        )
         has_worsened = False
     else:
         own_impacts = (
@@ -144,7 +151,7 @@ def _assess_lost_cure(plan: Plan, operations: Sequence[Operation], snapshot: Sna
     server = snapshot.find_app_server(plan.target)
     undoes_start = plan.effect.returns_to_service and any(op.stopped_service for op in operations)
     if undoes_start and server and server.health is Health.UP and not measure_redundancy(snapshot).servers_up:
-        yield assess_impact(snapshot, snapshot, tier="app")
+        yield grade_change(Change(before=simulate_server_ready(snapshot, server.name), moments=[snapshot]))
 
 
 def _speaks_for(own: Plan, op: Operation) -> bool:
@@ -159,11 +166,6 @@ def _check_work_is_moved(snapshot: Snapshot, name: str) -> Iterator[Check]:
         fix = f"close this run and use `stop {name}`, which first hands over to other nodes"
         actual = f"no, {' and '.join(work)}"
         yield Check(name=f"{name} can be stopped", ok=False, actual=actual, expected="yes", fix=fix)
-
-
-def _assess_unchanged_service(snapshot: Snapshot) -> Impact:
-    impact = assess_impact(snapshot, snapshot)
-    return replace(impact, grade=SafetyGrade.SAFE, summary="nothing is taken out of service", considerations=())
 
 
 def _choose_hold(

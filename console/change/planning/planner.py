@@ -17,8 +17,8 @@ from console.change.operations.pools.abilities import check_capabilities
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.operations.pools.traffic_notes import list_kept_connection_notes
 from console.change.planning.downtime import apply_downtime_rules
+from console.change.planning.grading import grade_plan
 from console.change.planning.host_checks import add_host_checks
-from console.change.planning.lasting_stops import grade_later_harm
 from console.change.planning.other_roles import suggest_node_of_same_machine
 from console.change.planning.registry import find_action
 from console.change.planning.running_syncs import check_running_syncs
@@ -64,7 +64,6 @@ def make_plan(
     plan = replace(plan, notes=(*plan.notes, *list_kept_connection_notes(snapshot, plan)))
     plan = replace(plan, checks=(*plan.checks, *check_dependent_clients(snapshot, plan)))
     plan = warn_of_lost_tags(snapshot, plan)
-    plan = grade_later_harm(snapshot, plan)
     plan = apply_downtime_rules(snapshot, plan)
     plan = replace(plan, checks=(*plan.checks, *check_unread_data(snapshot, plan, plugins.installation_readers)))
     if (node := snapshot.find_node(plan.target)) and "app" in node.roles:
@@ -73,7 +72,7 @@ def make_plan(
         plan = add_preparation_check(snapshot, plan, action.new_node_role, plugins.shell_name_by_node)
     if plan.hold and plan.effect.takes_out_of_service:
         plan = replace(plan, hold=replace(plan.hold, fault=find_own_fault(snapshot, plan.target)))
-    return add_commands(plan, plugins)
+    return grade_plan(snapshot, add_commands(plan, plugins), action.tier)
 
 
 def add_commands(plan: Plan, plugins: PluginInstances) -> Plan:

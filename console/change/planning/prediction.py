@@ -24,6 +24,11 @@ def predict_snapshot(snapshot: Snapshot, plan: Plan) -> Snapshot:
     return assess_snapshot(reduce(lambda before, op: op.predict_snapshot(before), lasting, snapshot))
 
 
+def predict_operations(snapshot: Snapshot, steps: Iterable[Step]) -> Snapshot:
+    """The nodes after these steps, with the findings and the availability from before them."""
+    return reduce(lambda before, step: step.op.predict_snapshot(before), steps, snapshot)
+
+
 def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
     """Which of these steps would stop service or writes when it is rolled back, if they work now; empty: none."""
     before = measure_redundancy(snapshot)

@@ -14,6 +14,7 @@ from console.change.journal.past_changes import read_newest_records
 from console.change.journal.run_state import list_begun_runs
 from console.change.planning.data_wait import assume_fresh
 from console.change.planning.planner import make_plan
+from console.change.repair.remedy import find_repairs
 from console.change.repair.search import RepairSearch
 from console.change.review.required_confirmation import find_required_confirmation
 from console.change.sharing.checks import add_team_checks
@@ -220,7 +221,7 @@ class RepairAdvisor:
             answers = tuple(i if i.age_s is None else replace(i, age_s=0.0) for i in snapshot.inspections)
             fresh = replace(assume_fresh(snapshot), inspections=answers)
             searches = [RepairSearch(f, fresh, self._make_plan, attempts) for f in list_faults(snapshot)[:MAX_FAULTS]]
-            repairs = filter(None, (search.find_repair() for search in searches))
+            repairs = find_repairs(searches, fresh, attempts)
             self.repairs = tuple(replace(repair, attempts_since=self._healthy_at) for repair in repairs)
         except Exception as error:  # noqa: BLE001 - the findings must be shown without planned steps too
             report_failure("planning the next step", error)

@@ -1,4 +1,4 @@
-"""Takes the first candidate of a fault that the planner accepts. Pure: it only makes plans.
+"""Takes the first possible step of a fault that the planner accepts. Pure: it only makes plans.
 
 Invariant: an action is offered only if the planner accepts it, it changes something, and it is not unsafe.
 
@@ -18,7 +18,7 @@ from console.change.repair.last_resorts import list_last_resorts
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.format import Runbook
 from console.change.values.plan import Check, Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.possible_step import Need, PossibleStep
 from console.cluster.repair.possible_steps import list_possible_steps
@@ -37,57 +37,59 @@ class RepairSearch:
         self.questions: set[Question] = set()
         """What the plans that it has made ask of the hosts."""
         self.targets: set[str] = set()
-        self._finding = finding
+        self.finding = finding
         self._snapshot = snapshot
         self._planner = planner
-        self._attempts = attempts
+        self.possible_steps = list(list_possible_steps(finding, snapshot, attempts))
         self._plans: dict[object, Plan] = {}
 
     def find_repair(self) -> Repair | None:
         """None if no action applies, and the finding has an instruction of its own."""
-        candidates = list_possible_steps(self._finding, self._snapshot, self._attempts)
-        return next(filter(None, map(self._accept, candidates)), None)
+        return next(filter(None, map(self.accept, self.possible_steps)), None)
 
-    def _accept(self, candidate: PossibleStep) -> Repair | None:
-        """A plan whose checks still wait for a host keeps its place, so that the step does not jump."""
-        repair = self._make_repair(candidate)
-        if not candidate.action:
-            return self._add_last_resort(repair) if candidate.has_last_resort else repair
-        if (plan := self._make_plan(candidate)) is None:
+    def accept(self, step: PossibleStep) -> Repair | None:
+        """None if it is refused. One whose checks still wait for a host is accepted, so the step does not jump."""
+        repair = self.make_repair(step)
+        if not step.action:
+            return self._add_last_resort(repair) if step.has_last_resort else repair
+        if (plan := self._make_plan(step)) is None:
             return None
-        if candidate.correction:
-            return self._add_failed_check(repair, plan) if self._can_follow_correction(candidate, plan) else None
-        if self._is_too_harmful(candidate, plan):
+        if step.correction:
+            return self._add_failed_check(repair, plan) if self._can_follow_correction(step, plan) else None
+        if self._is_too_harmful(step, plan):
             return None
         if self._is_unanswered(plan):
             return repair
         return replace(repair, grade=_describe_grade(plan)) if plan.steps and not plan.blocking_checks else None
 
-    def _make_plan(self, candidate: PossibleStep) -> Plan | None:
-        node = self._snapshot.find_node(candidate.target)
-        if candidate.need is Need.POSSIBLE and not (node and node.has_service):
+    def _make_plan(self, step: PossibleStep) -> Plan | None:
+        if plan := self.preview_plan(step):
+            self.questions.update(list_questions(plan))
+            self.targets.add(step.target)
+        return plan
+
+    def preview_plan(self, step: PossibleStep) -> Plan | None:
+        """Its plan, for which no host is asked; None if there is none."""
+        node = self._snapshot.find_node(step.target)
+        if step.need is Need.POSSIBLE and not (node and node.has_service):
             return None
-        key = candidate.action, candidate.target, candidate.parameters
+        key = step.action, step.target, step.parameters
         if key not in self._plans:
             try:
-                self._plans[key] = self._planner(
-                    self._snapshot, candidate.action, candidate.target, dict(candidate.parameters)
-                )
+                self._plans[key] = self._planner(self._snapshot, step.action, step.target, dict(step.parameters))
             except PlanError:
                 return None
-            self.questions.update(list_questions(self._plans[key]))
-            self.targets.add(candidate.target)
         return self._plans[key]
 
-    def _can_follow_correction(self, candidate: PossibleStep, plan: Plan) -> bool:
-        if candidate.need is Need.REQUIRED:
+    def _can_follow_correction(self, step: PossibleStep, plan: Plan) -> bool:
+        if step.need is Need.REQUIRED:
             return True
         is_correctable = not plan.blocking_checks or self._find_failed_host_check(plan) is not None
-        return is_correctable and not self._is_too_harmful(candidate, plan)
+        return is_correctable and not self._is_too_harmful(step, plan)
 
-    def _is_too_harmful(self, candidate: PossibleStep, plan: Plan) -> bool:
+    def _is_too_harmful(self, step: PossibleStep, plan: Plan) -> bool:
         is_unsafe = plan.impact.grade is SafetyGrade.UNSAFE
-        return is_unsafe or (candidate.must_be_harmless and not plan.impact.is_harmless)
+        return is_unsafe or (step.must_be_harmless and not plan.impact.is_harmless)
 
     def _is_unanswered(self, plan: Plan) -> bool:
         node = self._snapshot.find_node(plan.target)
@@ -99,18 +101,19 @@ class RepairSearch:
         checks = check_inspections(self._snapshot, list_host_inspections(plan), plan.steps)
         return next((check for check in checks if check in plan.blocking_checks), None)
 
-    def _make_repair(self, candidate: PossibleStep) -> Repair:
-        instruction, hosts = candidate.correction or ("", ())
+    def make_repair(self, step: PossibleStep) -> Repair:
+        """That step as it is shown, without a grade."""
+        instruction, hosts = step.correction or ("", ())
         return Repair(
-            finding=self._finding.key,
+            finding=self.finding.key,
             instruction=instruction,
             hosts=hosts,
-            obstacle=candidate.obstacle,
-            action=candidate.action,
-            target=candidate.target,
-            parameters=candidate.parameters,
-            remark=candidate.remark,
-            outlook=candidate.outlook,
+            obstacle=step.obstacle,
+            action=step.action,
+            target=step.target,
+            parameters=step.parameters,
+            remark=step.remark,
+            outlook=step.outlook,
         )
 
     def _add_failed_check(self, repair: Repair, plan: Plan) -> Repair:

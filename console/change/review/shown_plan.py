@@ -8,7 +8,7 @@ from console.change.planning.data_wait import FreshDataWaiter
 from console.change.review.difference import explain_difference
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Snapshot
 
 PLAN_EXPIRY_S = 120.0

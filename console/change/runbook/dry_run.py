@@ -26,9 +26,8 @@ from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.target import check_condition
 from console.change.values.action import ParameterValue, Tier
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
-from console.cluster.fault_tolerance.redundancy import Quorum, Redundancy
-from console.cluster.fault_tolerance.simulation import simulate_new_primary
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.fault_tolerance.impact import Impact, merge_impacts
+from console.cluster.prediction import simulate_new_primary
 from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import Admin, Snapshot
 from console.values.immutable import Immutable
@@ -158,35 +157,7 @@ def combine_impacts(stages: Iterable[DryRunStage]) -> Impact | None:
     plans = [stage.plan for stage in stages if stage.status == "ok" and stage.plan is not None]
     # Of equal impacts the first is shown, so that must be one that also breaks connections.
     impacts = [plan.impact for plan in sorted(plans, key=gives_up_address, reverse=True)]
-    if len(impacts) < 2:
-        return None
-    app = max(impacts, key=lambda i: (-i.after.servers_up, -i.after_next_loss.servers_up, *_rank_risk(i)))
-    members = max(impacts, key=lambda i: (-i.after.votes_up, -i.after_next_loss.votes_up, *_rank_risk(i)))
-    # An impact counts one more loss only in the tiers that its plan changes; it describes these tiers.
-    tiers = [
-        *([app] if app.after_next_loss.servers_up < app.after.servers_up else []),
-        *([members] if members.after_next_loss.votes_up < members.after.votes_up else []),
-    ]
-    worst = tiers or [max(impacts, key=_rank_risk)]
-    return Impact(
-        grade=max((impact.grade for impact in impacts), key=list(SafetyGrade).index),
-        summary="; ".join(dict.fromkeys(impact.summary for impact in worst)),
-        before=plans[0].impact.before,
-        after=_merge_redundancy(app.after, members.after),
-        after_next_loss=_merge_redundancy(app.after_next_loss, members.after_next_loss),
-        considerations=tuple(dict.fromkeys(message for impact in worst for message in impact.considerations)),
-    )
-
-
-def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
-    """The application servers of one moment, and the replica set of another."""
-    return replace(app, **{name: getattr(members, name) for name in Quorum.__struct_fields__})
-
-
-def _rank_risk(impact: Impact) -> tuple[int, ...]:
-    worst = impact.after_next_loss
-    after = impact.after
-    return list(SafetyGrade).index(impact.grade), -worst.servers_up, -worst.votes_up, -after.servers_up, -after.votes_up
+    return merge_impacts(impacts, plans[0].impact.before) if len(impacts) > 1 else None
 
 
 def _predict_stages(

@@ -35,7 +35,7 @@ from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.target import check_condition, describe_target
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
-from console.cluster.fault_tolerance.redundancy import measure_quorum
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion
 from console.system.waiting import wait_until

@@ -210,7 +210,7 @@ class Action(Immutable, kw_only=True):
 
         The restart of a node that has already failed may be what brings the lease back.
         """
-        if self.effect in (Effect.STOP, Effect.RESTART) and plan.impact.is_harmless:
+        if self.effect in (Effect.STOP, Effect.RESTART) and plan.impact.is_harmless and not self.is_destructive:
             return False
         return self.tier not in ("app", "balancer") and not self.repairs_replica_set
 

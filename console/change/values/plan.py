@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from console.change.values.operation import Operation, Wait
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
+from console.cluster.fault_tolerance.impact import UNGRADED, Impact, Risk, RiskKind, SafetyGrade
 from console.cluster.snapshot import Admin, Health
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.preparation import Preparation
@@ -204,7 +204,12 @@ class Plan(Immutable, kw_only=True):
     cluster: str = ""
     checks: tuple[Check, ...] = ()
     steps: tuple[Step, ...] = ()
-    impact: Impact
+    impact: Impact = UNGRADED
+    """Set by the planner, after everything else."""
+    risks: tuple[Risk, ...] = ()
+    """What the grade must consider beside the predictions of its operations."""
+    reassurance: str = ""
+    """What it leaves as it is: the summary of its impact, if it takes nothing away."""
     state_fingerprint: tuple[tuple[str, str], ...] = field(default=(), name="fingerprint")
     """The state that it was made from: (key, value). It is stored and hashed, so its keys must not be reworded."""
     notes: tuple[str, ...] = ()
@@ -221,6 +226,9 @@ class Plan(Immutable, kw_only=True):
     """The lines for a target that is not in the cluster file."""
     hash_version: int = 2
     """1 for a plan that Watchkeeper 0.1 has stored."""
+
+    def add_risk(self, kind: RiskKind, text: str) -> "Plan":
+        return replace(self, risks=(*self.risks, Risk(kind, text)))
 
     @property
     def causes_election(self) -> bool:

@@ -21,7 +21,7 @@ from console.cluster.evidence.scope import choose_scope
 from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.findings.finding import sort_findings
 from console.cluster.findings.requirements import check_requirements
-from console.cluster.repair.order import put_quickest_repair_first
+from console.cluster.repair.order import put_remedy_first
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
@@ -105,7 +105,7 @@ def check(as_json: bool) -> None:
 
 def list_checked_findings(snapshot: Snapshot) -> tuple[Finding, ...]:
     findings = sort_findings((*detect_nodes_not_read_yet(snapshot), *snapshot.findings, *check_requirements(snapshot)))
-    return put_quickest_repair_first(findings, snapshot)
+    return put_remedy_first(findings, snapshot)
 
 
 def has_critical_fault(snapshot: Snapshot, findings: Iterable[Finding]) -> bool:

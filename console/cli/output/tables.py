@@ -56,7 +56,9 @@ def describe_tolerance(snapshot: Snapshot) -> str:
     tolerance = snapshot.fault_tolerance
     if not sys.stdout.isatty():
         return f"tolerates the loss of: {tolerance.description}"
-    return f"can lose: {tolerance.description if tolerance.machines is None else tolerance.short_description}"
+    counts = tolerance.description if tolerance.machines is None else tolerance.short_description
+    condition = " (if clients switch)" if tolerance.must_clients_switch and tolerance.machines != 0 else ""
+    return f"can lose: {counts}{condition}"
 
 
 def print_snapshot(snapshot: Snapshot) -> None:

@@ -18,8 +18,8 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.cluster.availability.visibility import is_console_impaired
-from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.replication.elections import is_electing, is_switching_primary
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.write_concern import explain_unmet_concern
 from console.cluster.snapshot import Availability, Health, Member, MemberState, ReplicaSet, Snapshot, SuccessState
 from console.cluster.snapshot.outcomes import Traffic

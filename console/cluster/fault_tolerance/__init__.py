@@ -1,1 +1,1 @@
-"""What follows from one snapshot: capacity, quorum, and the effect of a loss."""
+"""What the model of the site says about losses and changes: "can lose", and the grade of a plan."""

@@ -107,6 +107,11 @@ def count_losses_within_limits(snapshot: Snapshot) -> int | None:
     return min((count for count in counts if count is not None), default=None)
 
 
+def limit_by_load(spare_count: int, losses_within_limits: int | None) -> int:
+    """The smaller of the two: a loss is not tolerated if the servers that are left have no room for the peak."""
+    return spare_count if losses_within_limits is None else min(spare_count, losses_within_limits)
+
+
 def risks_overload(before: Snapshot, after: Snapshot) -> bool:
     """Whether a change adds load to a server, in a backend whose peak then does not fit, at once or after one loss."""
     earlier = _find_demands(before)

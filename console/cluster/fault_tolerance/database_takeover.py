@@ -6,13 +6,10 @@ server is asked again. Of several members that could win the election, the worst
 Example: a firewall keeps app2 from db2 and db3. While db1 is Primary, everything works, but no member can be lost.
 """
 
-from collections.abc import Set
+from collections.abc import Sequence, Set
 from itertools import combinations
 
-from msgspec.structs import replace
-
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
-from console.cluster.fault_tolerance.simulation import simulate_member_absence, simulate_new_primary
+from console.cluster.prediction import simulate_member_absence, simulate_new_primary
 from console.cluster.replication.database_access import (
     describe_missing_access,
     find_newest_access,
@@ -20,9 +17,8 @@ from console.cluster.replication.database_access import (
     list_servers_with_clients,
 )
 from console.cluster.replication.successors import list_electable_members
-from console.cluster.snapshot import FaultTolerance, Member, ReplicaSet, Snapshot
+from console.cluster.snapshot import Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.database_access import DatabaseAccess
-from console.cluster.snapshot.machines import find_machine
 
 
 def list_next_primaries(replica_set: ReplicaSet, lost: Set[str]) -> list[Member]:
@@ -48,22 +44,10 @@ def find_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> dict[str, list[s
     return group_by_fault((each.server, describe_missing_access(each, state)) for each in answers for state in states)
 
 
-def measure_tolerance_with_access(snapshot: Snapshot) -> FaultTolerance:
-    """No more members and machines can be lost than the servers could follow."""
-    tolerance = measure_fault_tolerance(snapshot)
-    if not _list_weak_servers(snapshot, tolerance.members):
-        return tolerance
-    names = [member.name for member in snapshot.replica_set.members if member.up and not member.hidden]
-    members = _count_tolerated(snapshot, {frozenset([name]) for name in names}, tolerance.members)
-    machines = filter(None, (find_machine(snapshot.nodes, name) for name in names))
-    groups = {frozenset(machine.node_names) for machine in machines}
-    machine_count = tolerance.machines and _count_tolerated(snapshot, groups, tolerance.machines)
-    return replace(tolerance, members=members, machines=machine_count)
-
-
-def _count_tolerated(snapshot: Snapshot, groups: Set[frozenset[str]], limit: int) -> int:
-    for count in range(limit):
-        if any(find_cut_off_servers(snapshot, set[str]().union(*lost)) for lost in combinations(groups, count + 1)):
+def count_followed_losses(snapshot: Snapshot, units: Sequence[Set[str]], limit: int) -> int:
+    """How many of these groups of nodes can be lost, up to the limit, without a server losing the database."""
+    for count in range(limit if _list_weak_servers(snapshot, limit) else 0):
+        if any(find_cut_off_servers(snapshot, set[str]().union(*lost)) for lost in combinations(units, count + 1)):
             return count
     return limit
 

@@ -14,9 +14,10 @@ from console.cluster.findings.finding import (
     sort_findings,
 )
 from console.cluster.findings.titles import MAX_TITLE_LENGTH
-from console.cluster.readiness.failures import ACCESS_FIX, describe_cut_off_servers, list_used_nodes
+from console.cluster.readiness.failures import list_used_nodes
 from console.cluster.readiness.reboots import list_reboot_tests
 from console.cluster.readiness.results import AUTOSTART_CODE, MOUNT_CODE, START_CODE, TAKEOVER_CODE
+from console.cluster.readiness.takeovers import ACCESS_FIX, describe_cut_off_servers
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.machines import find_machine
 from console.cluster.snapshot.readiness import AcceptedRisk, RebootReport, split_faults

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.cluster.availability.visibility import has_unread_voter
-from console.cluster.fault_tolerance.redundancy import Quorum, measure_quorum
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     FindingRank,
@@ -27,6 +26,7 @@ from console.cluster.replication.elections import (
     is_switching_primary,
 )
 from console.cluster.replication.primary import describe_available_votes, explain_unknown_primary
+from console.cluster.replication.quorum import Quorum, measure_quorum
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 from console.cluster.text import format_count_with_verb, format_grouped_by_value, join_names, pluralize

@@ -14,7 +14,7 @@ from console.cluster.findings.signs_of_life import is_host_silent
 from console.cluster.routing.balancer_clients import list_standbys
 from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
-from console.cluster.text import join_names
+from console.cluster.text import MAX_LISTED_NAMES, join_names
 
 SHARED_FAULT_CODE = "requests-failing"
 SERVER_SYMPTOM_CODES = ("server-failing", "server-down", "server-unknown", "opinions-differ")
@@ -28,7 +28,6 @@ MIN_RECOVERY_DURATION = timedelta(seconds=3)
 """A shorter success ends no fault: a server can be without a finding while one finding replaces another."""
 MAX_QUIET_TIME = timedelta(seconds=15)
 """After this time without any symptom, the next one belongs to a new fault."""
-MAX_LISTED_NAMES = 4
 
 
 class _Episode:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.cluster.fault_tolerance.takeovers import count_takeovers
+from console.cluster.fault_tolerance.tolerance import would_address_move
 from console.cluster.findings.finding import (
     FindingRank,
     IncidentText,
@@ -212,7 +212,7 @@ def detect_failing_failover_check(snapshot: Snapshot) -> Iterator[Finding]:
             checks = f"{inflect(len(host.failing_checks), 'check', 'checks')} {join_names(host.failing_checks)}"
             text = f"{host.title} fails its {checks}: its priority is lowered."
             addresses = list_virtual_addresses(snapshot, host.node)
-            if stuck := [shared.address for shared in addresses if not count_takeovers(snapshot, shared)]:
+            if stuck := [shared.address for shared in addresses if not would_address_move(snapshot, shared.address)]:
                 text += f" {join_names(stuck)} would not move if the holder's load balancer stopped."
             yield make_warning(host.node, text)
 

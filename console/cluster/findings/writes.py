@@ -10,7 +10,6 @@ from console.cluster.availability.writes import (
     has_backlog,
     measure_stall_duration_s,
 )
-from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.findings.finding import (
     READ_ERRORS_STEP,
     FindingRank,
@@ -24,6 +23,7 @@ from console.cluster.findings.finding import (
     register_diagnosis,
 )
 from console.cluster.findings.steps import suggest_releasing_backup_lock, suggest_starting_any_node
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import (
     describe_broken_links,
     describe_network_partition,

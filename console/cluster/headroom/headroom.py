@@ -4,8 +4,7 @@ from collections.abc import Iterable, Iterator
 from math import ceil
 
 from console.cluster.fault_tolerance.capacity import sum_session_limits
-from console.cluster.fault_tolerance.redundancy import Redundancy
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.redundancy import Redundancy, measure_next_loss, measure_redundancy
 from console.cluster.sizing import get_effective_size
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
 from console.cluster.text import join_names
@@ -45,11 +44,10 @@ class CpuUse(Immutable, kw_only=True):
 
 def measure_headroom(snapshot: Snapshot) -> tuple[Headroom, ...]:
     """Every measure, application servers first."""
-    servers = assess_impact(snapshot, snapshot, tier="app")
-    members = assess_impact(snapshot, snapshot, tier="replica_set")
+    now = measure_redundancy(snapshot)
     return (
-        *_measure_servers(snapshot, servers.before, servers.after_next_loss),
-        *_measure_members(snapshot, members.before, members.after_next_loss),
+        *_measure_servers(snapshot, now, measure_next_loss(snapshot, "app")),
+        *_measure_members(snapshot, now, measure_next_loss(snapshot, "replica_set")),
     )
 
 

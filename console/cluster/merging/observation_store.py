@@ -12,7 +12,7 @@ from console.cluster.availability.skipped_servers import SkippedServerTracker
 from console.cluster.availability.steady_answer import AnswerSteadier
 from console.cluster.availability.visibility import SilenceTracker
 from console.cluster.availability.writes import BacklogTracker, assess_writes
-from console.cluster.fault_tolerance.database_takeover import measure_tolerance_with_access
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
 from console.cluster.findings import diagnose
 from console.cluster.findings.history import FindingHistory
 from console.cluster.history.samples import History, Sample
@@ -367,7 +367,7 @@ class ObservationStore:
         if not (0 <= now_s - diagnosed_s < MAX_FINDINGS_AGE_S and merged == before):
             findings = diagnose(merged, self._findings)
             self._diagnosed = now_s, merged, findings
-        return replace(merged, fault_tolerance=measure_tolerance_with_access(merged), findings=findings)
+        return replace(merged, fault_tolerance=measure_fault_tolerance(merged), findings=findings)
 
 
 def _with_shared_state(
@@ -409,7 +409,7 @@ def _index_nodes(layout: Layout, role: str, resolved: ResolvedHosts) -> NodeInde
 def assess_snapshot(snapshot: Snapshot) -> Snapshot:
     """The same snapshot with both answers on service, its findings and tolerated losses."""
     snapshot = replace(snapshot, availability=_judge_service(snapshot))
-    return replace(snapshot, fault_tolerance=measure_tolerance_with_access(snapshot), findings=diagnose(snapshot))
+    return replace(snapshot, fault_tolerance=measure_fault_tolerance(snapshot), findings=diagnose(snapshot))
 
 
 def _judge_service(snapshot: Snapshot) -> ServiceAvailability:

@@ -4,10 +4,11 @@ from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime
 
-from console.cluster.readiness.failures import FailurePrediction, Takeover, predict_failures
+from console.cluster.readiness.failures import FailurePrediction, predict_failures
 from console.cluster.readiness.reboots import list_reboot_tests
 from console.cluster.readiness.results import TAKEOVER_CODE, ReadinessTest, Result, make_test
 from console.cluster.readiness.takeover_tests import list_takeover_tests
+from console.cluster.readiness.takeovers import Takeover
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.values.immutable import Immutable

@@ -11,7 +11,8 @@ They follow from the states of the suspected nodes and from measurements, never 
 4. A node that was taken out for a fault returns only after it is seen to work. Only clients can show that a server
    answers them again, and a load balancer may have no test. A person then looks before it returns, unless clients fail.
 5. If several roles of one machine do not answer, the restart of one would not help, so a person looks first.
-6. A member is resynced only after its program has failed to start. It is not restarted while it may be recovering.
+6. A member is resynced only after its program has failed to start: with an error of its own, or else twice. It is not
+   restarted while it may be recovering.
 
 Example: app2 alone fails after a deployment. The actions are `drain app2`, `restart app2` and `ready app2`.
 """
@@ -22,7 +23,6 @@ from msgspec.structs import replace
 
 from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.evidence.clues import ClueKind
-from console.cluster.fault_tolerance.failed_nodes import is_member_lost
 from console.cluster.findings.app import has_exited, is_stalled
 from console.cluster.findings.finding import Layer, NextStep, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
@@ -34,12 +34,12 @@ from console.cluster.findings.unrepaired_balancers import find_unrepaired_fault
 from console.cluster.findings.unrepaired_servers import is_out_of_service
 from console.cluster.repair.attempts import Attempts
 from console.cluster.repair.corrections import get_evidence
-from console.cluster.repair.detours import has_no_weight, list_detours, list_servers_to_add, list_standbys_to_start
+from console.cluster.repair.detours import list_detours, list_standbys_to_start
 from console.cluster.repair.measured_causes import find_outside_cause, find_wrong_listener, lacks_workers
 from console.cluster.repair.possible_step import MAX_PLANNED_NODES, Need, PossibleStep
-from console.cluster.repair.suspects import list_silent_roles, may_be_recovering
-from console.cluster.routing.balancer_clients import has_clients
+from console.cluster.repair.suspects import list_silent_roles
 from console.cluster.routing.virtual_addresses import find_client_fault, is_silent_unlike_peers
+from console.cluster.site_model.failed_nodes import is_member_lost, may_be_recovering
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, ServiceState, Severity, Snapshot
 from console.cluster.snapshot.evidence import Evidence, HostFact
 from console.values.reason import ReasonCode, classify
@@ -70,17 +70,15 @@ def list_actions(
         )
     for name in suspects[:MAX_PLANNED_NODES] if get_layer(finding) not in (None, Layer.HOST) else ():
         candidates += _list_repairs(finding, name, suspects, snapshot, attempts)
-    candidates += (addition for fault in faults for addition in list_servers_to_add(fault, snapshot))
     candidates += list_standbys_to_start(finding, suspects, snapshot)
     if _has_restart_helped(suspects, snapshot, attempts):  # it takes the server out too, so no drain is needed
         candidates.sort(key=lambda candidate: not (candidate.action == "restart" and candidate.must_be_harmless))
     if _is_step_down_doubtful(suspects, snapshot):
         candidates.sort(key=lambda candidate: candidate.action == "step-down")
-    candidates.sort(key=lambda candidate: candidate.target not in suspects and _may_stay_out(candidate, snapshot))
     postponed = {(c.action, c.target) for c in candidates if c.needs_correction}
     candidates = [c for c in candidates if c.needs_correction or (c.action, c.target) not in postponed]
     possible = (c for c in candidates if c.action not in HOST_ACTIONS or not is_host_silent(c.target, snapshot))
-    return [_shorten_wait_for_sessions(candidate, snapshot) for candidate in dict.fromkeys(possible)]
+    return [shorten_wait_for_sessions(candidate, snapshot) for candidate in dict.fromkeys(possible)]
 
 
 def _returns_unrepaired_node(step: NextStep, snapshot: Snapshot) -> bool:
@@ -100,24 +98,8 @@ def _is_step_down_doubtful(suspects: tuple[str, ...], snapshot: Snapshot) -> boo
     return bool(list_lost_voters(snapshot)) or len(running) == 1
 
 
-def _may_stay_out(candidate: PossibleStep, snapshot: Snapshot) -> bool:
-    """A server that is in maintenance, or has no weight, may need a second step after this one.
-
-    A change of its state also misses the clients of a load balancer that cannot be read.
-    """
-    server = snapshot.find_app_server(candidate.target)
-    if server is None:
-        return False
-    unread = (balancer for balancer in snapshot.balancers if balancer.health is Health.UNKNOWN)
-    if candidate.action in ("ready", "set-weight") and any(has_clients(snapshot, b) is not False for b in unread):
-        return True
-    if candidate.action == "ready":
-        return has_no_weight(server)
-    return candidate.action in ("start", "set-weight") and is_out_of_service(server)
-
-
-def _shorten_wait_for_sessions(candidate: PossibleStep, snapshot: Snapshot) -> PossibleStep:
-    """The sessions of a server that hangs may never end, so the operator is asked sooner whether to end them."""
+def shorten_wait_for_sessions(candidate: PossibleStep, snapshot: Snapshot) -> PossibleStep:
+    """The same step, with a short deadline for a server that hangs, because its sessions may never end."""
     server = snapshot.find_app_server(candidate.target)
     if candidate.action in ("drain", "maint", "restart") and server and is_stalled(server):
         return replace(candidate, parameters=(("deadline", STALLED_SESSIONS_DEADLINE),))
@@ -139,7 +121,7 @@ def _list_repairs(
         has_own_error = any(fact.is_own_failure for fact in facts) if member else node.is_in_restart_loop
         yield PossibleStep("start", name, Need.REQUIRED, needs_correction=has_own_error or is_port_taken)
         start = attempts.find_used_up("start", name)
-        has_failed_itself = start and (start.has_service_exited or has_own_error or node.is_in_restart_loop)
+        has_failed_itself = start and (has_own_error or node.is_in_restart_loop or attempts.count_exits(name) > 1)
         if member and has_failed_itself and not is_port_taken and not any(fact.resource for fact in facts):
             remark = " if its data is damaged; otherwise correct the error there, and start it"
             yield PossibleStep("resync", name, Need.OPTIONAL, remark=remark)

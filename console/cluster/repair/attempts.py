@@ -75,6 +75,10 @@ class Attempts(Immutable):
             has_changed |= attempt.is_done
         return None
 
+    def count_exits(self, target: str) -> int:
+        """How often its program has ended during a start."""
+        return sum(attempt.has_service_exited for attempt in self.runs if attempt.target == target)
+
     def list_targets(self, action: str) -> list[str]:
         return [attempt.target for attempt in self._newest_first if attempt.action == action]
 

@@ -7,12 +7,13 @@ from console.cluster.repair.measured_causes import (
     find_shortage,
     find_wrong_listener,
 )
-from console.cluster.repair.suspects import list_silent_roles, list_unreached_servers, may_be_recovering, name_hosts
+from console.cluster.repair.suspects import list_silent_roles, list_unreached_servers
 from console.cluster.routing.virtual_addresses import find_client_fault, is_silent_unlike_peers
+from console.cluster.site_model.failed_nodes import may_be_recovering
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence
 from console.cluster.snapshot.machines import get_machine_name
-from console.cluster.text import inflect, join_names
+from console.cluster.text import abbreviate_names, inflect, join_names
 from console.values.reason import ReasonCode, classify
 
 
@@ -38,7 +39,7 @@ def get_evidence(finding: Finding, snapshot: Snapshot) -> Evidence:
 def _describe_from_states(evidence: Evidence, snapshot: Snapshot, suspects: tuple[str, ...]) -> Correction | None:
     first = suspects[0]
     if servers := list_unreached_servers(snapshot, first):
-        return Correction(f"find out why {first} cannot reach {name_hosts(servers)}", (*suspects, *servers))
+        return Correction(f"find out why {first} cannot reach {abbreviate_names(servers)}", (*suspects, *servers))
     if roles := list_silent_roles(first, snapshot):
         machine = get_machine_name(snapshot.nodes, first)
         return Correction(f"check the network and the load of {machine}: {join_names(roles)} do not answer", roles)
@@ -49,15 +50,17 @@ def _describe_from_states(evidence: Evidence, snapshot: Snapshot, suspects: tupl
     if is_silent_unlike_peers(snapshot, first):
         return Correction(f"check whether {first} hangs, or its firewall blocks this console", suspects)
     if all(_fails_tls(name, snapshot) for name in suspects):
-        return Correction(f"correct the certificate or the TLS settings on {name_hosts(suspects)}", suspects)
+        return Correction(f"correct the certificate or the TLS settings on {abbreviate_names(suspects)}", suspects)
     return None
 
 
 def _describe_from_logs(evidence: Evidence, snapshot: Snapshot, suspects: tuple[str, ...]) -> Correction:
-    hosts = name_hosts(suspects)
+    hosts = abbreviate_names(suspects)
     error = find_program_error(evidence, suspects, snapshot)
     if error and set(suspects).isdisjoint(error.nodes):
-        return Correction(f"correct this error on {hosts}, or on {name_hosts(error.nodes)}", (*suspects, *error.nodes))
+        return Correction(
+            f"correct this error on {hosts}, or on {abbreviate_names(error.nodes)}", (*suspects, *error.nodes)
+        )
     if error:
         return Correction(f"correct this error on {hosts}", suspects)
     return Correction(f"find and correct the {inflect(len(suspects), 'fault', 'common fault')} on {hosts}", suspects)

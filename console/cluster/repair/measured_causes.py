@@ -11,10 +11,9 @@ from http import HTTPStatus
 from typing import NamedTuple
 
 from console.cluster.evidence.clues import ClueKind, Resource
-from console.cluster.repair.suspects import name_hosts
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.evidence import Evidence, HostFact, Quote
-from console.cluster.text import join_names
+from console.cluster.text import abbreviate_names, join_names
 
 REPAIR_BY_RESOURCE: dict[str, str] = {
     Resource.SPACE: "free disk space on {nodes}",
@@ -59,9 +58,9 @@ def find_outside_cause(evidence: Evidence, suspects: tuple[str, ...], snapshot: 
     error = find_program_error(evidence, suspects, snapshot)
     if error and (service := evidence.named_service):
         task = f"start {service.failed_unit}" if service.failed_unit else f"check the service at port {service.port}"
-        return Correction(f"{task} on {name_hosts(service.nodes)}", service.nodes)
+        return Correction(f"{task} on {abbreviate_names(service.nodes)}", service.nodes)
     if (load := evidence.heavy_requests) and load.client and lacks_workers(evidence):
-        return Correction(f"limit the requests of {load.client} on {name_hosts(load.nodes)}", load.nodes)
+        return Correction(f"limit the requests of {load.client} on {abbreviate_names(load.nodes)}", load.nodes)
     pages = [
         probe.page for probe in snapshot.probes if probe.page and probe.page.status == HTTPStatus.SERVICE_UNAVAILABLE
     ]
@@ -69,7 +68,7 @@ def find_outside_cause(evidence: Evidence, suspects: tuple[str, ...], snapshot: 
     are_asked = all(server.health is Health.UP and any(e.serving for e in server.entries) for server in servers)
     is_intended = any(page.retry_after or not error for page in pages)
     if is_intended and are_asked and not lacks_workers(evidence):
-        return Correction(f"the application sends this answer; check it on {name_hosts(suspects)}", suspects)
+        return Correction(f"the application sends this answer; check it on {abbreviate_names(suspects)}", suspects)
     return None
 
 
@@ -78,8 +77,8 @@ def find_wrong_listener(evidence: Evidence, nodes: Collection[str]) -> Correctio
     for fact in evidence.facts:
         if fact.kind == ClueKind.LISTENER and (hosts := tuple(node for node in fact.nodes if node in nodes)):
             if fact.unit_to_stop:
-                return Correction(f"stop {fact.unit_to_stop} on {name_hosts(hosts)}, or change its port", hosts)
-            return Correction(f"correct where this program listens on {name_hosts(hosts)}", hosts)
+                return Correction(f"stop {fact.unit_to_stop} on {abbreviate_names(hosts)}, or change its port", hosts)
+            return Correction(f"correct where this program listens on {abbreviate_names(hosts)}", hosts)
     return None
 
 

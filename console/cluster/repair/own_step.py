@@ -5,12 +5,14 @@
 3. A server without a free worker is not taken out of service: its peers would get the requests that have filled it.
 4. Slow operations in the database are looked at before servers are added or taken out.
 5. A measured shortage replaces the advice to search.
+6. No other fault ends a planned downtime.
 """
 
 from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.findings.app import has_exited, is_stalled
+from console.cluster.findings.downtime import DOWNTIME_CODE
 from console.cluster.findings.finding import (
     DEFAULT_NEXT_STEP,
     FINDING_TYPES,
@@ -27,10 +29,11 @@ from console.cluster.findings.unfinished_runs import has_unfinished_run
 from console.cluster.removed_nodes import is_removed_and_off
 from console.cluster.repair.corrections import describe_correction
 from console.cluster.repair.measured_causes import find_outside_cause, find_program_error, find_shortage, lacks_workers
-from console.cluster.repair.needed_return import suggest_needed_return
-from console.cluster.repair.suspects import list_suspects, name_hosts
+from console.cluster.repair.suspects import list_suspects
+from console.cluster.routing.downtime import is_in_downtime
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence
+from console.cluster.text import abbreviate_names
 
 REMOVING_ACTIONS = ("drain", "maint")
 
@@ -42,10 +45,20 @@ def propose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
         return NextStep(label=f"remove {node.name} from the cluster file", node_to_update=node.name, is_final=True)
     if node and node.renamed_units and (get_layer(finding) or snapshot.find_planned_stop(node.name)):
         return replace(suggest_new_unit(finding, snapshot), is_final=True)
-    step = suggest_needed_return(finding, snapshot) or _apply_evidence(
-        _choose_step(finding, snapshot), finding, snapshot
-    )
+    step = _apply_evidence(_choose_step(finding, snapshot), finding, snapshot)
+    if finding.code != DOWNTIME_CODE and _would_end_downtime(step.action, step.target, snapshot):
+        return NextStep(label="wait for the end of the planned downtime", is_final=True)
     return replace(step, is_final=True) if step.action == "resize" else step  # a person must choose the size
+
+
+def _would_end_downtime(action: str, target: str, snapshot: Snapshot) -> bool:
+    """Whether this action lets clients reach a server while all of them are kept out on purpose."""
+    is_return = action in ("ready", "add-server") or (action == "start" and snapshot.find_planned_stop(target))
+    return (
+        bool(is_return)
+        and not (snapshot.find_member(target) or snapshot.find_balancer(target))
+        and is_in_downtime(snapshot)
+    )
 
 
 def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
@@ -64,7 +77,7 @@ def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
 
 def _fill_in(instruction: str, finding: Finding, snapshot: Snapshot) -> str:
     suspects = list_suspects(finding, snapshot) if "{hosts}" in instruction else ()
-    return instruction.replace("{hosts}", name_hosts(suspects or (finding.subject,))).replace(
+    return instruction.replace("{hosts}", abbreviate_names(suspects or (finding.subject,))).replace(
         "{subject}", finding.subject
     )
 

@@ -25,11 +25,11 @@ from console.cluster.repair.corrections import describe_correction, get_evidence
 from console.cluster.repair.measured_causes import Correction, find_outside_cause, find_shortage, find_wrong_listener
 from console.cluster.repair.own_step import propose_step
 from console.cluster.repair.possible_step import Need, PossibleStep
-from console.cluster.repair.suspects import list_suspects, name_hosts
+from console.cluster.repair.suspects import list_suspects
 from console.cluster.repair.waits import describe_wait
 from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Finding, ServiceState, Severity, Snapshot
-from console.cluster.text import inflect, join_names
+from console.cluster.text import abbreviate_names, inflect, join_names
 from console.values.reason import ReasonCode, classify
 
 RETURNING_ACTIONS = ("ready", "set-weight", "add-server")
@@ -73,7 +73,7 @@ def _list_corrections(
     evidence = get_evidence(finding, snapshot)
     measured = find_wrong_listener(evidence, suspects) or find_outside_cause(evidence, suspects, snapshot)
     last = FINDING_TYPES[finding.code].steps[-1]
-    declared = last.format(hosts=name_hosts(suspects)) if isinstance(last, str) and "{hosts}" in last else ""
+    declared = last.format(hosts=abbreviate_names(suspects)) if isinstance(last, str) and "{hosts}" in last else ""
     common = describe_correction(finding, snapshot, suspects)
     if declared and not measured:
         common = Correction(declared, common.hosts)
@@ -82,7 +82,7 @@ def _list_corrections(
     if measured or declared or own.action or (own.view == "logs" and get_layer(finding)):
         yield PossibleStep(correction=common)
     elif finding.code == "address-failing" and not own.can_be_opened:
-        yield PossibleStep(correction=Correction(f"{own.label}; begin on {name_hosts(suspects)}", suspects))
+        yield PossibleStep(correction=Correction(f"{own.label}; begin on {abbreviate_names(suspects)}", suspects))
 
 
 def _has_fault_followed_address(
@@ -117,17 +117,21 @@ def _is_planned_work(finding: Finding, suspects: tuple[str, ...], snapshot: Snap
 
 def _can_help_now(candidate: PossibleStep, finding: Finding, snapshot: Snapshot, attempts: Attempts) -> bool:
     """A new process would meet the same shortage as the old one."""
-    is_used_up = attempts.find_used_up(candidate.action, candidate.target) is not None
-    if candidate.needs_correction or (is_used_up and not _gets_second_attempt(candidate, snapshot, attempts)):
+    if candidate.needs_correction or is_used_up(candidate, snapshot, attempts):
         return False
     return candidate.action in DETOUR_ACTIONS or not find_shortage(get_evidence(finding, snapshot), (candidate.target,))
 
 
-def _gets_second_attempt(candidate: PossibleStep, snapshot: Snapshot, attempts: Attempts) -> bool:
-    """The return of a server without a fault may have failed only because a load balancer gave no answer."""
-    has_fault = candidate.target in list_unrepaired_servers(snapshot)
-    attempt_count = attempts.list_targets(candidate.action).count(candidate.target)
-    return candidate.action in RETURNING_ACTIONS and not has_fault and attempt_count == 1
+def is_used_up(step: PossibleStep, snapshot: Snapshot, attempts: Attempts) -> bool:
+    """Whether it was tried without success.
+
+    The return of a server without a fault gets a second attempt: a load balancer may only have given no answer.
+    """
+    if attempts.find_used_up(step.action, step.target) is None:
+        return False
+    has_fault = step.target in list_unrepaired_servers(snapshot)
+    attempt_count = attempts.list_targets(step.action).count(step.target)
+    return step.action not in RETURNING_ACTIONS or has_fault or attempt_count > 1
 
 
 def _put_correction_first(

@@ -2,16 +2,13 @@
 
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
-from console.cluster.findings.shared_faults import MAX_LISTED_NAMES
 from console.cluster.findings.silent_members import is_timing_out
 from console.cluster.findings.steps import find_working_balancer
 from console.cluster.routing.balancer_clients import is_standby
 from console.cluster.routing.serving import group_by_backend, is_reached_by_peer
-from console.cluster.snapshot import Admin, AppServer, Finding, Health, Member, ProbeFailure, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Finding, Health, Member, ProbeFailure, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.outcomes import add_up
-from console.cluster.text import join_names, pluralize
-from console.values.reason import ReasonCode, classify
 
 
 def list_suspects(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
@@ -54,15 +51,6 @@ def _refuses_by_itself(name: str, snapshot: Snapshot) -> bool:
     return 2 * (sent.refused - of_servers.refused) > sent.answered and not of_servers.failed
 
 
-def may_be_recovering(name: str, snapshot: Snapshot) -> bool:
-    """A member whose service runs while its port is closed. After a restart, its recovery would begin again."""
-    member = snapshot.find_member(name)
-    node = snapshot.find_node(name)
-    if member is None or node is None:
-        return False
-    return node.service_state is ServiceState.RUNNING and classify(member.reason).code is ReasonCode.CONNECTION_REFUSED
-
-
 def list_silent_roles(name: str, snapshot: Snapshot) -> tuple[str, ...]:
     """This node and the others of its machine that give no answer; empty unless there are several.
 
@@ -74,12 +62,6 @@ def list_silent_roles(name: str, snapshot: Snapshot) -> tuple[str, ...]:
     parts: list[AppServer | Member] = [*snapshot.app_servers, *snapshot.replica_set.members]
     silent = tuple(part.name for part in parts if part.name in machine.node_names and is_timing_out(part))
     return silent if name in silent and len(silent) > 1 else ()
-
-
-def name_hosts(names: tuple[str, ...]) -> str:
-    if len(names) <= MAX_LISTED_NAMES:
-        return join_names(names)
-    return f"{names[0]} and {pluralize(len(names) - 1, 'other node')}"
 
 
 def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:

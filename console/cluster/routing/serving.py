@@ -59,19 +59,9 @@ def group_by_backend(snapshot: Snapshot) -> Mapping[BackendKey, list[ServerEntry
     return _group_by_backend(snapshot.app_servers)
 
 
-def count_serving_by_backend(snapshot: Snapshot, without: str = "") -> Mapping[BackendKey, int]:
-    """How many servers serve in each known backend, except those in the failure domain `without`."""
-    counts = _count_by_backend(snapshot.app_servers)
-    if not without:
-        return counts
-    lost = _count_by_domain(snapshot.app_servers)
-    return {key: count - lost[key][without] for key, count in counts.items()}
-
-
-def list_servers_of_empty_backends(snapshot: Snapshot) -> list[AppServer]:
-    """Those of a backend in which no server serves. The return of any other server would not end that outage."""
-    empty = {backend for (_, backend), count in count_serving_by_backend(snapshot).items() if not count}
-    return [server for server in snapshot.app_servers if any(entry.backend in empty for entry in server.entries)]
+def count_serving_by_backend(snapshot: Snapshot) -> Mapping[BackendKey, int]:
+    """How many servers serve in each known backend."""
+    return _count_by_backend(snapshot.app_servers)
 
 
 @cache_by_identity
@@ -122,16 +112,9 @@ def _is_dormant(entries: Iterable[ServerEntry]) -> bool:
 
 @cache_by_identity
 def _count_by_backend(servers: tuple[AppServer, ...]) -> dict[BackendKey, int]:
-    return {key: sum(by_domain.values()) for key, by_domain in _count_by_domain(servers).items()}
-
-
-@cache_by_identity
-def _count_by_domain(servers: tuple[AppServer, ...]) -> dict[BackendKey, Counter[str]]:
-    """How many servers of each failure domain serve in each backend."""
-    counts: defaultdict[BackendKey, Counter[str]] = defaultdict(Counter)
+    counts = dict.fromkeys(_group_by_backend(servers), 0)
     for group in group_by_state(servers):
-        server = group[0]
-        for entry in server.entries:
-            if (entry.balancer, entry.backend) in _group_by_backend(servers):
-                counts[entry.balancer, entry.backend][server.domain] += is_serving(server, entry) * len(group)
+        for entry in group[0].entries:
+            if (entry.balancer, entry.backend) in counts and is_serving(group[0], entry):
+                counts[entry.balancer, entry.backend] += len(group)
     return counts

@@ -64,6 +64,8 @@ class FaultTolerance(Immutable, kw_only=True):
     balancers: int = 0
     machines: int | None = None
     """Whole machines, whichever they are; None if each machine has one role."""
+    must_clients_switch: bool = False
+    """There is no virtual address, so a load balancer can be lost only if its clients find another one themselves."""
 
     @property
     def lowest_count(self) -> int:

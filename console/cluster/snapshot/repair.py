@@ -28,3 +28,9 @@ class Repair(Immutable, kw_only=True):
     """What follows the action."""
     attempts_since: datetime | None = None
     """Earlier runs did not count as attempts. A console that starts later takes this time from the recording."""
+    is_remedy: bool = False
+    """It may end an outage, so its finding is shown first."""
+
+    @property
+    def is_wait(self) -> bool:
+        return bool(self.instruction) and not (self.hosts or self.action)

@@ -6,7 +6,6 @@ from console.cluster.findings.balancers import UNREAD_BALANCER_CODES
 from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.sight import TIERS, index_components
 from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP
-from console.cluster.repair.needed_return import suggest_needed_return
 from console.cluster.repair.own_step import propose_step
 from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.snapshot.repair import Repair
@@ -28,7 +27,7 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     name = step.target or finding.subject
     suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
     can_wait = suggests_start and finding.severity is not Severity.CRITICAL and not (repair or step.node_to_update)
-    if can_wait and not suggest_needed_return(finding, snapshot) and (stop := snapshot.find_planned_stop(name)):
+    if can_wait and (stop := snapshot.find_planned_stop(name)):
         wait = f"wait until the work on {name} is done ({stop.owner}: {stop.reason})"
         return replace(step, label=f"{wait}, then start it")
     held = snapshot.find_hold(step.target)
@@ -55,8 +54,8 @@ def _must_close_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> boo
         return True
     runs = (other for other in snapshot.findings if other.key == (BLOCKING_RUN_CODE, step.target))
     is_outage = any(other.severity is Severity.CRITICAL for other in snapshot.findings)
-    is_needed = step.action in ("start", "ready") and (is_outage or suggest_needed_return(finding, snapshot))
-    return bool(is_needed) and any(run.run_effect.takes_out_of_service for run in runs)
+    is_needed = step.action in ("start", "ready") and (is_outage or bool(step.repair and step.repair.is_remedy))
+    return is_needed and any(run.run_effect.takes_out_of_service for run in runs)
 
 
 def _present_repair(repair: Repair) -> NextStep:

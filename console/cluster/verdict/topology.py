@@ -5,11 +5,15 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.redundancy import count_serving_servers, describe_votes, measure_quorum
-from console.cluster.fault_tolerance.simulation import simulate_member_absence
+from console.cluster.fault_tolerance.redundancy import describe_votes
 from console.cluster.findings.app import list_conflicting_pool_members
 from console.cluster.findings.pools import find_differing_values
+from console.cluster.readiness.failures import FailurePrediction, predict_failure
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.routing.serving import is_serving
+from console.cluster.site_model.readings import State
+from console.cluster.site_model.site import read_site
+from console.cluster.site_model.worlds import list_worst_worlds
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Snapshot, SuccessState
 from console.cluster.text import format_grouped_by_value, join_names
 from console.values.immutable import Immutable
@@ -19,8 +23,9 @@ DOMAIN_FAILURE_DESCRIPTIONS = {
     (True, True): "service and writes continue",
     (True, False): "writes stop",
     (False, True): "service stops",
+    (False, False): "service and writes stop",
 }
-"""(service, writes) after the loss; both work before it."""
+"""By whether service and writes may continue after the loss."""
 
 
 class FailureDomain(Immutable, kw_only=True):
@@ -34,13 +39,9 @@ class FailureDomain(Immutable, kw_only=True):
     """Clients are still served; None if they are not served now, or if that is unknown."""
     writes_survive: bool | None = None
     """Writes still work; None if they do not work now, or if that is unknown."""
+    is_loss_tolerated: bool | None = None
+    """As in its row of "if it fails now"; None if that is unknown."""
     summary: str = ""
-
-    @property
-    def is_loss_tolerated(self) -> bool | None:
-        """Whatever works now works without this domain; None if nothing works now."""
-        known = [survives for survives in (self.service_survives, self.writes_survive) if survives is not None]
-        return all(known) if known else None
 
 
 def list_failure_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
@@ -113,33 +114,41 @@ def _assess_domain(snapshot: Snapshot, name: str) -> FailureDomain:
     )
     if not name:
         return replace(domain, summary="no failure domain configured")
-    left = count_serving_servers(snapshot, without=name)
-    now = count_serving_servers(snapshot)
-    before = measure_quorum(snapshot.replica_set)
-    after = measure_quorum(simulate_member_absence(snapshot.replica_set, set(domain.members)))
-    failing = snapshot.availability.requests.result is SuccessState.NO
-    service = left > 0 if now and not failing else None
-    writes = after.can_write if before.can_write else None
-    stopped = False in (snapshot.replica_set.has_primary, before.can_acknowledge_writes) and not before.can_write
-    outcome = _describe_outcome(service, writes, stopped=stopped)
-    if failing and writes is not None:
-        outcome = f"requests fail now, writes {'continue' if writes else 'stop'}"
-    if service and writes and snapshot.replica_set.has_primary is False:
-        outcome = "service continues, writes can resume"
+    lost = (*domain.balancers, *domain.app_servers, *domain.members)
+    prediction = predict_failure(snapshot, name, "domain", lost)
+    service = prediction.survives("requests")
+    writes = prediction.survives("writes") if snapshot.replica_set.members else None
+    site = read_site(snapshot)
+    after = site.serve({**list_worst_worlds(site)[0], **dict.fromkeys(lost, State.DOWN)})
+    left = min((len(pool.working) for pool in after.pools), default=0)
     in_service = f"{left} of {len(snapshot.app_servers)} servers in service"
-    summary = f"{outcome}: {in_service}, {describe_votes(snapshot, after)}"
-    return replace(domain, service_survives=service, writes_survive=writes, summary=summary)
+    votes = describe_votes(snapshot, after.quorum or measure_quorum(snapshot.replica_set))
+    summary = f"{_describe_outcome(snapshot, prediction, service, writes)}: {in_service}, {votes}"
+    return replace(
+        domain,
+        service_survives=service,
+        writes_survive=writes,
+        is_loss_tolerated=prediction.is_survived,
+        summary=summary,
+    )
 
 
-def _describe_outcome(service: bool | None, writes: bool | None, *, stopped: bool) -> str:
-    """What continues after a loss; with `stopped`, writes have stopped before it."""
-    if service is not None and writes is not None:
-        return DOMAIN_FAILURE_DESCRIPTIONS.get((service, writes), "service and writes stop")
-    if service is None and writes is None and not stopped:
+def _describe_outcome(
+    snapshot: Snapshot, prediction: FailurePrediction, service: bool | None, writes: bool | None
+) -> str:
+    """What stops after a loss. If nothing does, what continues, and why the rest is unknown."""
+    if None not in (service, writes) or False in (service, writes):
+        return DOMAIN_FAILURE_DESCRIPTIONS[service is not False, writes is not False]
+    switches = (each.effect for each in prediction.takeovers if each.succeeds is None and each.successors)
+    service_text = "service continues" if service else next(switches, "")
+    if snapshot.availability.requests.result is SuccessState.NO:
+        service_text = "requests fail now"
+    writes_text = "writes continue" if writes else ""
+    if False in (snapshot.replica_set.has_primary, measure_quorum(snapshot.replica_set).can_acknowledge_writes):
+        writes_text = "writes have already stopped"
+    if not service_text and not writes_text:
         return "service and writes unknown now"
-    service_text = {None: "unknown now", True: "continues", False: "stops"}[service]
-    writes_text = {None: "have already stopped" if stopped else "unknown now", True: "continue", False: "stop"}[writes]
-    return f"service {service_text}, writes {writes_text}"
+    return f"{service_text or 'service unknown now'}, {writes_text or 'writes unknown now'}"
 
 
 def _describe_peer_view(view: PeerView) -> str:

@@ -113,14 +113,14 @@ def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]
 
 def _describe_losses(limit: FaultTolerance) -> list[Cell]:
     """All tiers, and only the weakest one; or the machines, if they have several roles."""
+    condition = " (if clients switch)" if limit.must_clients_switch else ""
     if limit.machines is not None:
-        text = f"can lose {pluralize(limit.machines, 'machine')}" if limit.machines else "cannot lose another machine"
-        return [Cell(text, styles.MUTED)]
+        text = f"can lose {pluralize(limit.machines, 'machine')}{condition}"
+        return [Cell(text if limit.machines else "cannot lose another machine", styles.MUTED)]
     counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
+    texts = {tier: pluralize(count, tier) + (condition if tier == "balancer" else "") for tier, count in counts.items()}
     forms = counts, [min(reversed(counts), key=counts.__getitem__)]
-    return [
-        Cell(f"can lose {', '.join(pluralize(counts[tier], tier) for tier in form)}", styles.MUTED) for form in forms
-    ]
+    return [Cell(f"can lose {', '.join(texts[tier] for tier in form)}", styles.MUTED) for form in forms]
 
 
 def _join(cells: list[Cell]) -> Content:

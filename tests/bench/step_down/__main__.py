@@ -76,7 +76,8 @@ class Benchmark:
                 )
             command_s = time.monotonic() - started_s
             primary.admin.command("replSetFreeze", 0)
-        self._client.watchkeeper.bars.delete_many({})  # a majority write, so the pause is over after it
+        self._client.shop.orders.insert_one({})  # it is retried, and the pause is over after it
+        self._client.watchkeeper.bars.delete_many({})
         time.sleep(SETTLE_S)
         writes = [write for write in self._writes if write.ended_s >= started_s]
         return Measurement(find_longest_pause_s(writes), command_s, sum(not write.has_succeeded for write in writes))

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin
 from console.session import Session
 from console.values.outcome import Outcome

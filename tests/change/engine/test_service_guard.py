@@ -18,7 +18,7 @@ from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.change.values.plan import Step
 from console.cli.commands.change import follow_run
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, AnswerCounters, Health, ServiceState, SuccessState
 from console.session import Session
 from console.values.outcome import Outcome

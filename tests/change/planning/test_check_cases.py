@@ -9,7 +9,7 @@ from console.change.actions.members import configuration
 from console.change.actions.pools.checks import check_capacity
 from console.change.operations.members.stop_checks import is_needed_for_write_concern, mark_outdated_members_unknown
 from console.change.planning.planner import find_reversal
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
 from tests.change.planning.limits import (
     ADD,
@@ -247,7 +247,8 @@ def test_a_new_configuration_must_keep_the_implicit_default() -> None:
 def test_an_even_number_of_voters_never_improves_a_grade_and_concerns_only_voters() -> None:
     impact = make_plan(build_set(4, 1), "remove-member db5").impact
     assert "even number" not in impact.summary
-    assert configuration.warn_if_even_voters(replace(impact, grade=SafetyGrade.UNSAFE), 4).grade is SafetyGrade.UNSAFE
+    unsafe = make_plan(with_lost(with_lost(FIVE, "db4"), "db5"), "remove-member db3").impact
+    assert (unsafe.grade, "even number" in unsafe.summary) == (SafetyGrade.UNSAFE, True)
 
 
 def test_the_proofs_of_reconfigurations() -> None:

@@ -7,8 +7,9 @@ from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.values.plan import Check, Plan
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.values.reason import describe_timeout
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm
 
 UNREAD = Check.from_failed_read("holds of other operators", describe_timeout(4))
@@ -17,7 +18,7 @@ ANY_TEXT = {None, "app2", "shop", "other"}
 
 def make_plan(grade: SafetyGrade, **fields: object) -> Plan:
     action = find_action("drain")
-    plan = action.make_plan(calm(), "app2", action.parse_parameters({}))
+    plan = make_graded_plan(action, calm(), "app2", action.parse_parameters({}))
     return replace(plan, cluster="shop", impact=replace(plan.impact, grade=grade), **fields)
 
 

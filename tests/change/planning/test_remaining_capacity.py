@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.presentation.short_plan import present_short_plan
 from console.session import Session
 from console.values.outcome import Outcome

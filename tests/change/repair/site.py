@@ -136,7 +136,8 @@ class Site:
                 self.failures.pop(name, None)
         holder = next(iter(cluster.vrrp_election.elect_master_hosts()), "")
         is_reached = holder and cluster.is_up(holder) and (holder, VIRTUAL_ADDRESS) not in cluster.vrrp_election.replies
-        ready = (name for name in SERVERS if Admin.READY in cluster.get_admin_states(name))
+        states = cluster.balancers[holder].admin_states if holder else {}
+        ready = (name for name in SERVERS if states.get(("app", name)) is Admin.READY)
         servers = [name for name in ready if is_reached and cluster.is_up(name)]
         for name in servers:
             cluster.add_requests(name, 10, self.failures.get(name, 0))

@@ -45,7 +45,15 @@ CASES: dict[str, tuple[Callable[[Site], object], list[str]]] = {
     ),
     "two-faults": (
         Site.cause_two_faults,
-        ["maint app2", "start db3 (failed)", "resync db3", CORRECT_APP2, "ready app2"],
+        [
+            "maint app2",
+            "start db3 (failed)",
+            "find and correct the fault on db3",
+            "start db3 (failed)",
+            "resync db3",
+            CORRECT_APP2,
+            "ready app2",
+        ],
     ),
     "missing-folder": (
         lambda site: site.break_configuration("db1", "db2"),

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind, Resource
 from console.cluster.evidence.named_services import add_named_service
-from console.cluster.fault_tolerance.failed_nodes import is_member_lost
+from console.cluster.site_model.failed_nodes import is_member_lost
 from console.cluster.snapshot import Health, ServiceState, SuccessState
 from console.presentation.card import present_card
 from tests.change.repair.test_search import find_repair

@@ -18,12 +18,12 @@ from console.change.reports.aftercare import (
 )
 from console.change.values.action import ParameterValue, ReverseAction
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.whatif import assess_impact
 from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Admin, BalancerFacts, Route, ServiceState, Size, Traffic
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.traffic import Slowdown
 from tests.change.memory_session import memory_session
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.pictures import (
     calm,
     draining,

@@ -9,7 +9,7 @@ import pytest
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.verdict import Condition, assess_cluster

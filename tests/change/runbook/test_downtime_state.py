@@ -9,7 +9,7 @@ from console.api import Admin
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
 from console.cli.commands.runbook_run import TerminalOperator
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.routing.downtime import is_in_downtime
 from console.presentation.card import present_card
 from console.session import Session

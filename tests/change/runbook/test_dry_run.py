@@ -10,7 +10,7 @@ from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.dry_run import DryRunStage, combine_impacts, dry_run, validate_stage_arguments
 from console.change.runbook.library import load_runbook
 from console.change.values.action import ParameterValue
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from tests.change.actions.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session

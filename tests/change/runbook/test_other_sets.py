@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
-from console.cluster.fault_tolerance.redundancy import measure_quorum
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.views import MemberConfig
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from plugins.memory import World, world

@@ -9,7 +9,7 @@ import pytest
 from console.change.actions.pools import drain
 from console.change.runbook.conditions import CONDITIONS
 from console.cluster.events.changes import ChangeTracker
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import (
     AppServer,
@@ -31,6 +31,7 @@ from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.topology import list_failure_domains
 from console.cluster.verdict.verdict import assess_cluster
 from console.values.reason import Reason, ReasonCode
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import (
     AT,
     calm,
@@ -174,11 +175,11 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
         (failing("app2"), False, SafetyGrade.DEGRADED),
         (failing("app2", "app3"), True, SafetyGrade.UNSAFE),
         (with_pools(failing("app2"), "app3", saturated=True), True, SafetyGrade.UNSAFE),
-        (failing(*SERVERS), False, SafetyGrade.SAFE),
+        (failing(*SERVERS), False, SafetyGrade.DEGRADED),
     ],
 )
 def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: SafetyGrade) -> None:
-    plan = drain.ACTION.make_plan(snapshot, "app1", drain.ACTION.parse_parameters({}))
+    plan = make_graded_plan(drain.ACTION, snapshot, "app1", drain.ACTION.parse_parameters({}))
     assert (bool(plan.blocking_checks), plan.impact.grade) == (refused, grade)
 
 
@@ -239,7 +240,10 @@ def with_unlisted_server(snapshot: Snapshot, **changes: Any) -> Snapshot:
 def test_a_backend_of_something_else_that_is_off_is_no_outage() -> None:
     snapshot = with_unlisted_server(calm(), backend="certbot", check=Health.DOWN)
     assert (snapshot.availability.requests.result, snapshot.fault_tolerance) == ("yes", calm().fault_tolerance)
-    assert drain.ACTION.make_plan(snapshot, "app1", drain.ACTION.parse_parameters({})).impact.grade is SafetyGrade.SAFE
+    assert (
+        make_graded_plan(drain.ACTION, snapshot, "app1", drain.ACTION.parse_parameters({})).impact.grade
+        is SafetyGrade.SAFE
+    )
 
 
 @pytest.mark.parametrize(

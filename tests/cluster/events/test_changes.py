@@ -3,7 +3,7 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.events.changes import diff_snapshots
-from console.cluster.fault_tolerance.simulation import simulate_member_down
+from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from tests.cluster.pictures import (
     calm,

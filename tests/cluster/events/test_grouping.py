@@ -6,10 +6,10 @@ from typing import Any
 
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.grouping import EventLog
-from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Admin, Health, Lease, MemberState, Snapshot
 from tests.cluster.findings.holds import HOLD
 from tests.cluster.pictures import AT, calm, draining, primary_lost, with_member, with_node, with_pools

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.simulation import simulate_server_added
+from console.cluster.prediction import simulate_server_added
 from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 

@@ -5,15 +5,16 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from console.cluster import prediction as simulation
 from console.cluster.configuration import list_member_configs
-from console.cluster.fault_tolerance import simulation
-from console.cluster.fault_tolerance.redundancy import measure_quorum, measure_redundancy
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.replication import oplog
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import find_broken_links, is_applying_writes
 from console.cluster.replication.successors import get_heartbeat_age_s, is_caught_up
 from console.cluster.replication.write_concern import explain_unmet_concern, find_write_concern_change
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.fault_tolerance.predictions import predict_successor, with_spare_in_service
 from tests.cluster.pictures import (
     calm,

@@ -7,9 +7,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from console.cluster.fault_tolerance.capacity import estimate_peak_load, sum_session_limits
-from console.cluster.fault_tolerance.simulation import simulate_server_in_maint, simulate_server_ready
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.prediction import simulate_server_in_maint, simulate_server_ready
 from console.cluster.snapshot import Admin, BackendLoad, Load, ServerLoad, Snapshot
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_pools
 
 BUSY = Load(

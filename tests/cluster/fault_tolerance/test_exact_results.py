@@ -3,18 +3,16 @@
 import pytest
 from msgspec.structs import replace
 
+from console.cluster import prediction as simulation
 from console.cluster.configuration import list_member_configs
-from console.cluster.fault_tolerance import simulation
+from console.cluster.fault_tolerance.absence import check_oplog_window
 from console.cluster.fault_tolerance.capacity import estimate_peak_load, sum_session_limits
-from console.cluster.fault_tolerance.redundancy import (
-    count_serving_servers,
-    measure_fault_tolerance,
-    measure_quorum,
-    measure_redundancy,
-)
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact, check_oplog_window
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.fault_tolerance.redundancy import count_serving_servers, measure_redundancy
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
 from console.cluster.replication import oplog, reachability
 from console.cluster.replication.primary import explain_unknown_primary
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.replication.successors import (
     list_electable_members,
@@ -29,6 +27,7 @@ from console.cluster.replication.write_concern import (
 )
 from console.cluster.snapshot import Admin, Bar, Health, Load, MemberState, ServerLoad, Snapshot
 from console.values.reason import Reason, ReasonCode
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.fault_tolerance.replica_sets import ARBITER, CALM, FIVE, WITH_NON_VOTER, join, vary
 from tests.cluster.pictures import primary_lost, unknown, with_balancer, with_frontend, with_pools, with_server
 from tests.cluster.replica_sets import build_set, with_cut, with_default, with_lost
@@ -194,6 +193,12 @@ def test_the_peak_is_described_only_for_servers_that_remain() -> None:
     assert assess_impact(none, none).considerations == ()
 
 
+def add_spare_node(snapshot: Snapshot, tier: str) -> Snapshot:
+    if tier == "app":
+        return simulation.simulate_server_added(snapshot, replace(CALM.app_servers[0], name="app4"))
+    return simulation.simulate_member_added(snapshot, "db4", votes=0)
+
+
 @pytest.mark.parametrize(
     ("snapshot", "tier", "grade", "text"),
     [
@@ -208,8 +213,8 @@ def test_the_peak_is_described_only_for_servers_that_remain() -> None:
     ],
 )
 def test_the_grade_and_summary_of_one_tier(snapshot: Snapshot, tier: str, grade: SafetyGrade, text: str) -> None:
-    snapshot = replace(snapshot, replica_set=replace(snapshot.replica_set))
-    impact = assess_impact(snapshot, snapshot, tier)
+    """After the loss of a further node."""
+    impact = assess_impact(add_spare_node(snapshot, tier), snapshot, tier)
     assert impact.grade is grade
     assert text in impact.summary
 

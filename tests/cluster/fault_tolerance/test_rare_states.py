@@ -5,11 +5,13 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance import simulation
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance, measure_quorum, measure_redundancy
-from console.cluster.fault_tolerance.whatif import check_oplog_window
+from console.cluster import prediction as simulation
+from console.cluster.fault_tolerance.absence import check_oplog_window
+from console.cluster.fault_tolerance.redundancy import measure_redundancy
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
 from console.cluster.replication import oplog, reachability
 from console.cluster.replication.primary import explain_unknown_primary
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.replication.successors import ignore_transient_lag, list_electable_members
 from console.cluster.replication.write_concern import describe_blocking_locks

@@ -5,8 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance, measure_redundancy
-from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_in_maint
+from console.cluster.fault_tolerance.redundancy import measure_redundancy
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
+from console.cluster.prediction import simulate_member_down, simulate_server_in_maint
 from console.cluster.snapshot import Admin, FaultTolerance, Health, Member, MemberState, Snapshot
 from console.cluster.verdict.topology import list_failure_domains
 from tests.cluster.pictures import (
@@ -53,7 +54,7 @@ def test_an_unknown_state_tolerates_nothing(snapshot: Snapshot) -> None:
 
 
 def test_a_drained_server_does_not_count() -> None:
-    assert draining().fault_tolerance == FaultTolerance(app_servers=1, members=1, balancers=1)
+    assert draining().fault_tolerance == FaultTolerance(app_servers=1, members=1, balancers=1, must_clients_switch=True)
 
 
 def test_a_server_counts_only_if_its_own_check_and_the_balancers_agree() -> None:

@@ -3,9 +3,10 @@
 import pytest
 from msgspec.structs import replace
 
-from console.change.actions.balancers.handover import assess_balancer_downtime
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.change.operations.balancers.operations import StartOrStopFailoverService
+from console.change.planning.grading import grade_operation
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
 from tests.cluster.routing.test_virtual_addresses import CALM, HOLDER, ROUTER, STANDBY
 
 
@@ -33,4 +34,4 @@ def test_the_election_decides(changes: dict[str, dict[str, object]], can_lose: i
     )
     snapshot = replace(CALM, balancers=tuple(balancers), app_servers=tuple(servers))
     assert measure_fault_tolerance(snapshot).balancers == can_lose
-    assert assess_balancer_downtime(snapshot, balancers[2].failover).grade is grade
+    assert grade_operation(snapshot, StartOrStopFailoverService("lb3", "stop")).grade is grade

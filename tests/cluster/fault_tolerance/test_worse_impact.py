@@ -3,9 +3,10 @@
 from msgspec.structs import replace
 
 from console.change.planning.registry import find_action
-from console.cluster.fault_tolerance.simulation import simulate_member_down
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Admin
+from tests.cluster.fault_tolerance.grades import assess_impact, make_graded_plan
 from tests.cluster.pictures import with_node, with_pools, with_server
 from tests.cluster.replica_sets import build_set
 
@@ -13,14 +14,16 @@ from tests.cluster.replica_sets import build_set
 def test_a_degraded_impact_is_worse_without_a_spare_member() -> None:
     before = build_set(5)
     one_down = simulate_member_down(before, "db5")
-    confirmed = assess_impact(before, one_down, "replica_set").degrade("a resync")
+    confirmed = replace(assess_impact(before, one_down, "replica_set"), grade=SafetyGrade.DEGRADED, summary="a resync")
     now = assess_impact(before, simulate_member_down(one_down, "db4"), "replica_set")
     assert now.grade is confirmed.grade
     assert now.is_worse_than(confirmed)
 
 
 def test_a_degraded_impact_is_worse_if_it_has_become_irreversible() -> None:
-    confirmed = assess_impact(build_set(3), build_set(3), "replica_set").degrade("a restart")
+    confirmed = replace(
+        assess_impact(build_set(3), build_set(3), "replica_set"), grade=SafetyGrade.DEGRADED, summary="a restart"
+    )
     assert replace(confirmed, summary="the disk grows", is_irreversible=True).is_worse_than(confirmed)
 
 
@@ -38,5 +41,5 @@ def test_a_node_with_two_roles_is_graded_for_both() -> None:
     plans = {}
     for name in ("maint", "stop"):
         action = find_action(name)
-        plans[name] = action.make_plan(snapshot, "db3", action.parse_parameters({}))
+        plans[name] = make_graded_plan(action, snapshot, "db3", action.parse_parameters({}))
     assert plans["stop"].impact.grade is plans["maint"].impact.grade is SafetyGrade.DEGRADED

@@ -3,12 +3,12 @@
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.findings.requirements import check_requirements
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life, is_machine_silent
 from console.cluster.findings.titles import make_title
 from console.cluster.headroom.recommendations import advise
+from console.cluster.prediction import simulate_server_in_maint
 from console.cluster.sizing import GB, Need, Sizing, SizingRow
 from console.cluster.snapshot import Admin, Fault, Health, Hold, Probe, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.machines import list_machines
@@ -17,6 +17,7 @@ from console.presentation.card import list_causes
 from console.presentation.status_json import status_to_json
 from console.presentation.tiers import present_hosts
 from console.values.reason import Reason, ReasonCode
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.pictures import GIB, calm, with_balancer, with_member, with_node, with_pools, with_server
 from tests.cluster.small_site import NO_ANSWER, make_small_site, switch_off
 

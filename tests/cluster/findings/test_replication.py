@@ -5,12 +5,13 @@ from typing import Any
 
 import pytest
 
-from console.cluster.fault_tolerance.redundancy import measure_quorum
-from console.cluster.fault_tolerance.simulation import simulate_member_down
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.headroom.headroom import measure_headroom
+from console.cluster.prediction import simulate_member_down
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.snapshot import Health, MemberState, ReplicaSetFacts, Severity, Snapshot
 from console.cluster.verdict.topology import list_failure_domains
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.fault_tolerance.predictions import predict_successor
 from tests.cluster.pictures import calm, primary_lost, with_member
 from tests.cluster.replica_sets import FAILED, build_set, with_cut, with_default, with_locks, with_lost, with_view

@@ -3,11 +3,11 @@ from typing import Any
 
 import pytest
 
-from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_removed
 from console.cluster.headroom.headroom import count_needed_servers, measure_headroom
 from console.cluster.headroom.recommendations import SCALE_OUT_REASON, Advice, advise
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.prediction import simulate_member_down, simulate_server_removed
 from console.cluster.sizing import GB
 from console.cluster.snapshot import AppServer, Health, Load, Node, ServerLoad, Size, Snapshot, SpareMember
 from console.cluster.views import HostView, SizeView

@@ -6,10 +6,10 @@ from typing import Any
 from msgspec.structs import replace
 
 from console.cluster.events.changes import ChangeTracker
-from console.cluster.fault_tolerance.simulation import simulate_member_down
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.cluster.pictures import AT, calm, with_balancer, with_member, with_pools, with_server
 

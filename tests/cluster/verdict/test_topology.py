@@ -21,6 +21,7 @@ from tests.cluster.pictures import (
     with_pools,
     with_server,
 )
+from tests.cluster.readiness.sites import with_address
 
 
 def of_server(snapshot: Snapshot, name: str) -> str:
@@ -36,10 +37,17 @@ def of_member(snapshot: Snapshot, name: str) -> str:
 
 
 def test_the_healthy_cluster_tolerates_the_loss_of_each_domain() -> None:
-    first, second, third = list_failure_domains(calm())
+    first, second, third = list_failure_domains(with_address(calm()))
     assert (first.balancers, first.app_servers, first.members) == (("lb1",), ("app1",), ("db1",))
     assert first.summary == "service and writes continue: 2 of 3 servers in service, 2 of 3 votes, 2 needed"
     assert [domain.is_loss_tolerated for domain in (first, second, third)] == [True, True, True]
+
+
+def test_without_a_virtual_address_the_loss_of_a_balancer_depends_on_the_clients() -> None:
+    first, _, third = list_failure_domains(calm())
+    assert (first.is_loss_tolerated, third.is_loss_tolerated) == (None, True)
+    assert first.summary.startswith("clients must switch to lb2, writes continue: ")
+    assert calm().fault_tolerance.must_clients_switch
 
 
 def test_the_domain_of_the_only_balancer_stops_service_but_not_writes() -> None:
@@ -52,25 +60,24 @@ def test_the_domain_of_the_only_balancer_stops_service_but_not_writes() -> None:
     assert first.summary.startswith("service stops: 0 of 3 serve")
 
 
-def test_after_the_loss_of_the_primary_no_further_domain_with_a_member_can_be_lost() -> None:
-    lost = {domain.name: domain for domain in list_failure_domains(primary_lost())}
-    assert lost["rack-a"].writes_survive is True  # its member is already down
-    assert lost["rack-a"].summary.startswith("service continues, writes can resume: ")
-    assert lost["rack-b"].writes_survive is False
-    assert lost["rack-b"].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
+def test_nothing_is_promised_about_writes_during_an_election() -> None:
+    lost = {domain.name: domain for domain in list_failure_domains(with_address(primary_lost()))}
+    assert {domain.writes_survive for domain in lost.values()} == {None}
+    assert lost["rack-a"].summary.endswith(": 2 of 3 servers in service, 2 of 3 votes, 2 needed")
+    assert lost["rack-b"].summary.endswith(": 2 of 3 servers in service, 1 of 3 votes, 2 needed")
 
 
 def test_votes_are_counted_while_one_member_has_not_been_read_yet() -> None:
     lost = primary_lost()
     lost = replace(lost, replica_set=replace(lost.replica_set, is_known=False))
-    assert list_failure_domains(lost)[1].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
+    assert list_failure_domains(lost)[1].summary.endswith(": 2 of 3 servers in service, 1 of 3 votes, 2 needed")
 
 
 def test_writes_that_have_stopped_are_not_unknown() -> None:
     stopped = with_member(calm(), "db1", state=MemberState.SECONDARY, writable=False, believes_primary=None)
     for name in ("db2", "db3"):
         stopped = with_member(stopped, name, health=Health.DOWN, state=MemberState.DOWN, seen_by=())
-    for domain in list_failure_domains(stopped):
+    for domain in list_failure_domains(with_address(stopped)):
         assert domain.summary.startswith("service continues, writes have already stopped:")
 
 

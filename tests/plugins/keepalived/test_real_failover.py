@@ -11,7 +11,7 @@ import pytest
 
 from console import api
 from console.change.operations.balancers.checks import check_successor_balancer
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
 from console.cluster.findings.virtual_addresses import detect_failing_failover_check, detect_failover_misconfiguration
 from plugins.keepalived.new_host import compare_hosts
 from tests.cluster.routing.test_virtual_addresses import make_snapshot

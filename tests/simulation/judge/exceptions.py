@@ -44,8 +44,9 @@ def list_confirmed_outages(change: Change, before: World) -> set[str]:
     if change.grade == "unsafe":
         return _list_dependent_services(change, before)
     # Without a majority, reads last a few seconds longer than writes, and so may outlast the run.
-    lacks_writes = change.target in before.replica_set.members and "writes" not in list_working(before)
-    return set(before.backends if change.grade == "degraded" and lacks_writes else ())
+    lacks_writes = "writes" not in list_working(before) or not before.replica_set.has_majority
+    is_confirmed = change.grade == "degraded" and change.target in before.replica_set.members
+    return {*before.backends, "writes"} if is_confirmed and lacks_writes else set()
 
 
 def can_measure(service: str, world: World) -> bool:

@@ -24,13 +24,9 @@ from console.change.operations.balancers.proofs import (
     OtherBalancersCanServe,
     PoolsRestored,
 )
-from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step, make_wait_step
-from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless
-from console.cluster.fault_tolerance.takeovers import count_takeovers
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
-from console.cluster.fault_tolerance.worsening import mark_harmless
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.findings.unrepaired_balancers import describe_missing_evidence, find_unrepaired_fault
 from console.cluster.findings.unrepaired_servers import HEALTH_FAULT
 from console.cluster.routing.virtual_addresses import (
@@ -38,9 +34,11 @@ from console.cluster.routing.virtual_addresses import (
     list_rivals,
     list_virtual_addresses,
 )
+from console.cluster.site_model.failed_nodes import is_balancer_useless
 from console.cluster.snapshot import Health, ServiceState, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
-from console.cluster.text import inflect, join_names
+from console.cluster.text import join_names
+from console.values.caveat import Caveat, CaveatCode
 
 IDLE_WAIT_TIMEOUT_S = 5.0
 RESTORE_TIMEOUT_S = 60.0
@@ -134,34 +132,6 @@ def _may_unread_peer_serve(snapshot: Snapshot, name: str) -> bool:
     return is_unread and may_peer_serve(snapshot, name) and not list_successor_balancers(snapshot, name)
 
 
-def assess_balancer_downtime(snapshot: Snapshot, own: FailoverStatus) -> Impact:
-    """Safe if no connection breaks and each address can still fail over, or if only the others can serve."""
-    up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
-    addresses = list_virtual_addresses(snapshot, own.node)
-    left = min((sum(host.node in up for host in shared.list_candidates(own.node)) for shared in addresses), default=0)
-    impact = assess_impact(snapshot, snapshot, tier="app")
-    outage = replace(impact.after, servers_up=0, serving_weight_fraction=0.0)
-    if not left:
-        summary = "no other load balancer can take the clients: service stops"
-        return replace(impact, grade=SafetyGrade.UNSAFE, summary=summary, after=outage, after_next_loss=outage)
-    summary = f"clients stay on {join_names(list_successor_balancers(snapshot, own.node))}"
-    if own.held_addresses:
-        breaks = "" if find_balancer(snapshot, own.node).health is Health.DOWN else ", and requests in flight break"
-        summary = _describe_move(snapshot, own, inflect(len(own.held_addresses), "moves to", "move to")) + breaks
-    has_standby = all(count_takeovers(snapshot, shared, without=own.node) for shared in addresses)
-    impact = replace(
-        impact,
-        grade=SafetyGrade.DEGRADED if own.held_addresses or not has_standby else SafetyGrade.SAFE,
-        summary=summary if has_standby else f"{summary}; no other load balancer is left as standby",
-        after_next_loss=impact.after if has_standby else outage,
-        considerations=(),
-    )
-    useless = {balancer.name for balancer in snapshot.balancers if is_balancer_useless(snapshot, balancer)}
-    if own.node in useless and useless.isdisjoint(list_successor_balancers(snapshot, own.node)):
-        return mark_harmless(impact, f"{own.node} can serve no client; {summary}")
-    return impact
-
-
 def list_plan_notes(snapshot: Snapshot, own: FailoverStatus) -> Iterator[str]:
     if own.held_addresses:
         gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
@@ -226,7 +196,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     if service_runs:
         checks += check_hang_has_ended(snapshot, name)
     if risk := _describe_risk_of_return(snapshot, own, service_runs=service_runs):
-        plan = replace(plan, impact=plan.impact.degrade(risk))
+        plan = plan.add_risk(RiskKind.CLIENT_HARM, risk)
     return replace(
         plan,
         checks=(*plan.checks, *checks, *check_balancer_writable(snapshot, name)),
@@ -272,6 +242,6 @@ def _find_held_server_in_use(snapshot: Snapshot, name: str) -> str:
     return next((server.name for server in held if any(e.serving and e.balancer in peers for e in server.entries)), "")
 
 
-def _describe_move(snapshot: Snapshot, own: FailoverStatus, verb: str = "to") -> str:
+def _describe_move(snapshot: Snapshot, own: FailoverStatus) -> str:
     successors = list_successor_balancers(snapshot, own.node) or ["another host"]
-    return f"{join_names(own.held_addresses)} {verb} {join_names(successors, 'or')}"
+    return f"{join_names(own.held_addresses)} to {join_names(successors, 'or')}"

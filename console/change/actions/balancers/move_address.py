@@ -27,7 +27,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         raise PlanError(f"{target} has no virtual address: add `failover` to its [[nodes]] table")
     plan = Plan(
         title=f"Move the virtual address away from {target}",
-        impact=handover.assess_balancer_downtime(snapshot, own),
         state_fingerprint=handover.make_state_fingerprint(snapshot, target),
     )
     if not own.held_addresses:
@@ -41,7 +40,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan = replace(plan, hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True, fault=fault))
     else:
         steps += handover.make_rejoin_steps(snapshot, own, None)
-        plan = replace(plan, impact=replace(plan.impact, is_temporary=True))
     return replace(plan, checks=check_handover(snapshot, own), steps=steps, notes=notes)
 
 

@@ -1,15 +1,15 @@
 """Checks and results that the maintenance actions share."""
 
-from msgspec.structs import replace
-
 from console.change.actions.members import configuration as members
 from console.change.values.plan import Check, PlanError
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.questions import MachineQuestion
 
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY)
+
+NO_STOP_REASSURANCE = "no member is stopped"
 
 
 def list_data_members(snapshot: Snapshot) -> tuple[str, ...]:
@@ -59,9 +59,6 @@ def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, 
     return (check,)
 
 
-def assess_no_downtime_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:
-    """The impact of a change that stops nothing; a `loss` that cannot be reversed needs a typed confirmation."""
-    impact = assess_impact(snapshot, after or snapshot, tier="replica_set")
-    summary = "; ".join(filter(None, (loss, "no member is stopped")))
-    grade = SafetyGrade.DEGRADED if loss else SafetyGrade.SAFE
-    return replace(impact, grade=grade, summary=summary, is_irreversible=bool(loss))
+def list_irreversible_risks(loss: str) -> tuple[Risk, ...]:
+    """The risk of a loss that cannot be reversed; none if the text is empty."""
+    return (Risk(RiskKind.IRREVERSIBLE, loss),) if loss else ()

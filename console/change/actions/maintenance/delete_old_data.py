@@ -13,6 +13,7 @@ from console.change.operations.members.member_state import check_member_state
 from console.change.values.action import Action, ParameterValue
 from console.change.values.listing import format_limited_names, format_sizes
 from console.change.values.plan import Check, Plan, Step
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.inspection import DataDirectoryInfo, OldDataState
@@ -32,9 +33,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     title = f"Delete the old data of {target}"
     access = checks.check_inspection_succeeded(inspection, data.directory.path if data else "")
     if data is None or data.old_data_state is OldDataState.NONE:
-        return Plan(title=title, checks=(access,), impact=checks.assess_no_downtime_change(snapshot))
+        return Plan(title=title, checks=(access,))
     deleted_bytes = sum(size_bytes for _, size_bytes in data.old_data_files) or data.old_data_bytes
-    impact = checks.assess_no_downtime_change(snapshot, f"{format_bytes(deleted_bytes)} are deleted permanently")
+    loss = f"{format_bytes(deleted_bytes)} are deleted permanently"
     step = Step(
         description=f"delete {data.old_data_path} on {target}",
         op=DeleteOldData(target, data.directory, data.old_data_moved_epoch_s),
@@ -46,7 +47,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=title,
         checks=(access, *_check_deletion(snapshot, member, data)),
         steps=(step,),
-        impact=replace(impact, deleted=tuple(name for name, _ in data.old_data_files)),
+        risks=(Risk(RiskKind.IRREVERSIBLE, loss, deleted=tuple(name for name, _ in data.old_data_files)),),
+        reassurance=checks.NO_STOP_REASSURANCE,
         state_fingerprint=((f"{target} old data", f"{data.old_data_state} {data.old_data_moved_epoch_s}"),),
         notes=tuple(_list_notes(data)),
     )

@@ -3,8 +3,6 @@
 import re
 from collections.abc import Mapping
 
-from msgspec.structs import replace
-
 from console.change.actions.maintenance import checks
 from console.change.operations.maintenance.operations import EndOperation
 from console.change.operations.maintenance.proofs import OperationEnded
@@ -30,13 +28,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         raise PlanError(f"{expected}, got '{operation_id}'" if operation_id else expected, parameter="id")
     proof = OperationEnded(target, operation_id)
     inspection = snapshot.get_inspection(proof.question)
-    impact = checks.assess_no_downtime_change(snapshot)
     operation = inspection.operation
     title = f"End operation {operation_id} on {target}"
     if inspection.problem:
-        return Plan(title=title, checks=(checks.check_inspection_succeeded(inspection, ""),), impact=impact)
+        return Plan(title=title, checks=(checks.check_inspection_succeeded(inspection, ""),))
     if operation is None or operation.kill_refusal_reason:
-        return Plan(title=title, checks=(_check_operation(operation),), impact=impact)
+        return Plan(title=title, checks=(_check_operation(operation),))
     step = Step(
         description=f"end the {operation.command} on {operation.collection} from {operation.client}",
         op=EndOperation(target, operation_id),
@@ -44,10 +41,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         undo_note="an ended operation cannot be restored; its client must repeat it",
         timeout_s=END_TIMEOUT_S,
     )
-    if operation.may_write:
-        impact = checks.assess_no_downtime_change(snapshot, PARTIAL_WRITE_WARNING)
-    else:
-        impact = replace(impact, summary="the operation only reads, so no data is lost")
     duration = format_rounded_duration(operation.duration_s)
     subject = f"the {operation.command} on {operation.collection}, running for {duration}"
     client = " ".join(filter(None, (operation.application, operation.client)))
@@ -55,7 +48,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=title,
         checks=(_check_operation(operation),),
         steps=(step,),
-        impact=impact,
+        risks=checks.list_irreversible_risks(PARTIAL_WRITE_WARNING if operation.may_write else ""),
+        reassurance=checks.NO_STOP_REASSURANCE
+        if operation.may_write
+        else "the operation only reads, so no data is lost",
         state_fingerprint=((f"{target} operation", "write" if operation.may_write else "read"),),
         notes=(f"Ends {subject}. Its client ({client}) gets an error, and may try again.",),
     )

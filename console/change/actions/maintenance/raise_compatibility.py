@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.maintenance.checks import assess_no_downtime_change
+from console.change.actions.maintenance.checks import NO_STOP_REASSURANCE, list_irreversible_risks
 from console.change.actions.members import configuration as members
 from console.change.operations.maintenance.operations import SetCompatibilityVersion
 from console.change.operations.maintenance.proofs import (
@@ -41,7 +41,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Raise the feature compatibility version to {series or 'that of the members'}",
         target=name,
         checks=(check_primary(snapshot.replica_set, name), *check_member_series(snapshot, series)),
-        impact=assess_no_downtime_change(snapshot),
         state_fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
     )
     if current == series or not series:
@@ -76,7 +75,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             ),
         ),
         steps=(step,),
-        impact=assess_no_downtime_change(snapshot, f"versions before {series} will no longer start on this data"),
+        risks=list_irreversible_risks(f"versions before {series} will no longer start on this data"),
+        reassurance=NO_STOP_REASSURANCE,
         notes=("There is no rollback. Do this when the new version has worked for some days, and after a backup.",),
     )
 

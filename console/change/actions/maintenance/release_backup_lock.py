@@ -28,7 +28,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     if check.ok and member.backup_lock and not lock:
         check = replace(check, ok=False, actual="it has just changed", fix="try again")
     if not lock:
-        return Plan(title=title, checks=(check,), impact=checks.assess_no_downtime_change(snapshot))
+        return Plan(title=title, checks=(check,))
     step = Step(
         description=f"release the backup lock of {target}",
         op=ReleaseBackupLock(target, lock),
@@ -45,7 +45,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=title,
         checks=(check,),
         steps=(step,),
-        impact=checks.assess_no_downtime_change(snapshot, loss, step.op.predict_snapshot(snapshot)),
+        risks=checks.list_irreversible_risks(loss),
+        reassurance=checks.NO_STOP_REASSURANCE,
         state_fingerprint=((f"{target} backup lock", lock),),
         notes=(*notes, *announce_takeover(snapshot, member, "the release")),
     )

@@ -67,7 +67,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks.check_inspection_succeeded(inspection, current),
     )
     if oplog is None:
-        return Plan(title=title, checks=basics, impact=checks.assess_no_downtime_change(snapshot))
+        return Plan(title=title, checks=basics)
     size_bytes, hours = _read_limits(parameters, oplog)
     shrinks = size_bytes < oplog.size_bytes or hours < oplog.retention_hours
     # A retention that was set by hand is stored too.
@@ -82,7 +82,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(_check_shrinking(snapshot, member, oplog, size_bytes, hours) if shrinks else ()),
         ),
         steps=tuple(_make_steps(target, oplog, size_bytes, hours, stores)),
-        impact=checks.assess_no_downtime_change(snapshot, _describe_loss(oplog, size_bytes) if shrinks else ""),
+        risks=checks.list_irreversible_risks(_describe_loss(oplog, size_bytes) if shrinks else ""),
+        reassurance=checks.NO_STOP_REASSURANCE,
         state_fingerprint=((f"{target} oplog", f"{oplog.size_bytes} bytes, {oplog.retention_hours:g} h"),),
         notes=("Each member has its own oplog: repeat this for the others.",),
     )

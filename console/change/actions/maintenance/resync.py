@@ -38,8 +38,7 @@ from console.change.operations.nodes.proofs import HasServiceState
 from console.change.values.action import Action, ParameterValue, make_deadline_parameters
 from console.change.values.listing import format_limited_names
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
-from console.cluster.fault_tolerance.simulation import simulate_member_down
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.snapshot import Admin, Health, Member, MemberState, Node, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -66,7 +65,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     node = find_node(snapshot, target)
     inspection = snapshot.get_inspection(DataQuestion(target))
     data = inspection.data_directory
-    impact = assess_impact(snapshot, simulate_member_down(snapshot, target), tier="replica_set")
     usage = f"in use by {target}" if member.health is Health.UP else "not in use"
     return Plan(
         title=f"Resync {target}",
@@ -80,7 +78,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(_check_directory(target, data) if data else ()),
         ),
         steps=tuple(_make_steps(node, data, float(parameters["deadline"]))) if data else (),
-        impact=impact.degrade(f"{target} has no data until its sync ends; {impact.summary}"),
+        risks=(Risk(RiskKind.CLIENT_HARM, f"{target} has no data until its sync ends"),),
         state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{target} process", member.process_id)),
         notes=tuple(_list_notes(snapshot, member, data)),
         hold=PlannedHold(admin_state=Admin.READY) if snapshot.find_planned_stop(target) else None,

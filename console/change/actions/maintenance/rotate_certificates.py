@@ -33,7 +33,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             replace(state, fix=fix) if member.certificate_expired else state,
             checks.check_inspection_succeeded(inspection, describe_certificate(facts.in_use) if facts else ""),
         ),
-        impact=checks.assess_no_downtime_change(snapshot),
     )
     if facts is None:
         return plan
@@ -53,7 +52,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan,
         checks=(*plan.checks, *_check_file(facts)),
         steps=(step,),
-        impact=checks.assess_no_downtime_change(snapshot, risk),
+        risks=checks.list_irreversible_risks(risk),
+        reassurance=checks.NO_STOP_REASSURANCE,
         state_fingerprint=(
             (f"{target} certificate", facts.in_use.fingerprint),
             (facts.path, facts.on_disk.fingerprint),

@@ -1,7 +1,7 @@
 """add-secondary: add a spare member without a vote, wait for its initial sync, then give it its vote, if any."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
@@ -11,7 +11,6 @@ from console.change.actions.members.tag_checks import check_tags, list_client_no
 from console.change.operations.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.operations.members.member_state import HEALTHY_STATES, check_member_state
 from console.change.operations.members.sync_checks import describe_sync_duration
-from console.change.values.abridged import Abridged, abridge
 from console.change.values.action import (
     Action,
     Parameter,
@@ -22,14 +21,14 @@ from console.change.values.action import (
 from console.change.values.listing import format_sizes
 from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.configuration import MemberConfigs
-from console.cluster.fault_tolerance.simulation import simulate_member_added, simulate_priority
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade
-from console.cluster.fault_tolerance.worsening import assess_member_change
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
+from console.cluster.prediction import simulate_member_added
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import NewMemberQuestion
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Reconfigures
+from console.values.abridged import Abridged, abridge
 
 CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 """The possible actions if the initial sync is not finished at the deadline."""
@@ -99,7 +98,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Add {spare.name} to the replica set" + ("" if votes else " without a vote"),
         checks=checks,
         steps=_make_steps(snapshot, spare, wanted, float(parameters["deadline"])),
-        impact=_assess_impact(snapshot, spare, votes, priority),
+        risks=tuple(_list_risks(snapshot, spare, votes)),
         state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
         notes=(*_list_notes(snapshot, spare, votes), *list_client_notes(replica_set, spare.name, wanted)),
     )
@@ -200,15 +199,12 @@ def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs, priority: 
     )
 
 
-def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int, priority: float) -> Impact:
-    after = simulate_priority(simulate_member_added(snapshot, spare.name, votes), spare.name, priority)
-    result = assess_member_change(snapshot, after)
-    result = members.warn_if_even_voters(result, after.replica_set.votes) if votes else result
-    if not spare.databases:
-        return result
-    summary = f"the initial sync deletes the data on {spare.name}: {format_sizes(spare.databases)}; {result.summary}"
-    deleted = tuple(name for name, _ in spare.databases)
-    return replace(result, grade=SafetyGrade.UNSAFE, summary=summary, is_irreversible=True, deleted=deleted)
+def _list_risks(snapshot: Snapshot, spare: SpareMember, votes: int) -> Iterator[Risk]:
+    if spare.databases:
+        loss = f"the initial sync deletes the data on {spare.name}: {format_sizes(spare.databases)}"
+        yield Risk(RiskKind.DATA_LOSS, loss, deleted=tuple(name for name, _ in spare.databases))
+    if votes:
+        yield from members.list_even_voter_risks(simulate_member_added(snapshot, spare.name).replica_set.votes)
 
 
 def _list_notes(snapshot: Snapshot, spare: SpareMember, votes: int) -> tuple[str, ...]:

@@ -8,7 +8,6 @@ from console.change.operations.members.sync_checks import (
     check_oplog_covers_sync,
     check_oplog_reaches_back,
 )
-from console.change.values.abridged import Abridged
 from console.change.values.listing import format_sizes
 from console.change.values.plan import Check
 from console.cluster.identity.address import get_dns_domain, is_ip, split
@@ -16,6 +15,7 @@ from console.cluster.replication.database_access import group_by_fault
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot, SpareMember
 from console.cluster.snapshot.questions import NewMemberQuestion
 from console.cluster.text import join_names, parse_digits
+from console.values.abridged import Abridged
 from console.values.freshness import describe_last_observation, get_reason
 from console.values.reason import Reason, ReasonCode, classify
 

@@ -6,11 +6,10 @@ from console.change.operations.members.configuration_proofs import HasReplicaSet
 from console.change.operations.members.fixes import PERMISSION_FIX, suggest_set_fix
 from console.change.operations.members.member_state import check_backup_lock, check_primary
 from console.change.operations.members.operations import Reconfigure
-from console.change.values.abridged import Abridged
 from console.change.values.plan import Check, PlanError, Step
 from console.change.values.proof import Proof
 from console.cluster.configuration import MemberConfigs, list_changed_addresses, list_member_configs
-from console.cluster.fault_tolerance.whatif import Impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.replication.reachability import (
     describe_network_partition,
 )
@@ -20,6 +19,7 @@ from console.cluster.replication.write_concern import (
 )
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import join_names, pluralize
+from console.values.abridged import Abridged
 from console.values.freshness import MAX_OBSERVATION_AGE_S, is_fresh
 from console.values.reason import ReasonCode
 
@@ -182,12 +182,10 @@ def describe_quorum(voters: int) -> str:
     return f"majority {majority}, tolerates {max(0, voters - majority)}"
 
 
-def warn_if_even_voters(impact: Impact, voters: int) -> Impact:
-    """The impact with a warning for an even number of voters, and then at least DEGRADED."""
-    if voters % 2:
-        return impact
-    summary = f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}"
-    return impact.degrade(Abridged(summary, impact.summary))  # a check has the warning
+def list_even_voter_risks(voters: int) -> tuple[Risk, ...]:
+    """The risk of an even number of voters. The short form of a plan omits it, because a check has the warning."""
+    text = Abridged(f"{voters} voters is an even number: {describe_quorum(voters)}")
+    return () if voters % 2 else (Risk(RiskKind.WEAKNESS, text),)
 
 
 def check_quorum(replica_set: ReplicaSet) -> Check:

@@ -11,14 +11,14 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.operations.members.keep_away import is_keep_away_requested
-from console.change.values.abridged import Abridged
 from console.change.values.action import ParameterValue
-from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.simulation import replace_member
+from console.cluster.prediction import replace_member
 from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import join_names
+from console.values.abridged import Abridged
+from console.values.caveat import Caveat, CaveatCode
 
 PlanDrafter = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
 

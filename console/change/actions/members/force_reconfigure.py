@@ -13,9 +13,9 @@ from console.change.operations.members.operations import ForceReconfigure
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.configuration import MemberConfigs
-from console.cluster.fault_tolerance.simulation import simulate_member_removed
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.findings.replica_set import find_peers_that_reach_member
+from console.cluster.prediction import simulate_member_removed
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -50,7 +50,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *members.check_write_concern(snapshot.replica_set, after, forced=True),
         ),
         steps=(_make_step(survivor, lost_names, before, after),),
-        impact=_assess_impact(snapshot, predicted, lost_names),
+        risks=(Risk(RiskKind.DATA_LOSS, f"writes that only {lost_names} had are lost, including majority writes"),),
         state_fingerprint=(
             *members.make_state_fingerprint(snapshot),
             *((f"{m.name} answers", "yes" if is_seen_up(m) else "no") for m in snapshot.replica_set.members),
@@ -131,12 +131,6 @@ def _check_electable(after: MemberConfigs) -> Check:
         expected="at least 1, with a vote and a priority above 0",
         fix="start a lost member that can become Primary",
     )
-
-
-def _assess_impact(snapshot: Snapshot, predicted: Snapshot, lost_names: str) -> Impact:
-    result = assess_impact(snapshot, predicted, tier="replica_set")
-    summary = f"writes that only {lost_names} had are lost, including majority writes; {result.summary}"
-    return replace(result, grade=SafetyGrade.UNSAFE, summary=summary)
 
 
 def _list_notes(lost_names: str) -> tuple[str, ...]:

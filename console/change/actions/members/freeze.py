@@ -87,7 +87,6 @@ def _plan_end_of_freeze(snapshot: Snapshot, target: str) -> Plan:
             members.check_operator_privileges(snapshot.replica_set),
         ),
         steps=(step,),
-        impact=set_priority.assess_priority(snapshot, member, member.priority),
         state_fingerprint=((f"{member.name} state", str(member.state)),),
         notes=("Whether the member is frozen cannot be read back. If it is not, this changes nothing.",),
     )
@@ -105,7 +104,6 @@ def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Parame
         unfreeze,
         title=f"Freeze {member.name} for {seconds} s",
         steps=(replace(step, undo_note="end the freeze"),),
-        impact=set_priority.assess_priority(snapshot, member, 0),
         notes=(
             f"The freeze ends after {seconds} s, or when the member restarts. A freeze cannot be read back: the only "
             "evidence is MongoDB's answer, which is recorded in the journal.",

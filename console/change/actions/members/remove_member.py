@@ -11,8 +11,7 @@ from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan
 from console.cluster.configuration import to_member_config
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
-from console.cluster.fault_tolerance.simulation import simulate_member_removed
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.prediction import simulate_member_removed
 from console.cluster.replication.successors import can_become_primary, list_electable_members
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -26,7 +25,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     after = tuple(config for config in before if config.address != member.address)
     predicted = simulate_member_removed(snapshot, member.name)
     votes = predicted.replica_set.votes
-    result = assess_impact(snapshot, predicted, tier="replica_set")
     title = f"remove {member.name} ({member.address})"
     proof = MemberRemoved(member.name, member.address, after)
     return Plan(
@@ -38,7 +36,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *((members.check_voter_count_is_odd(snapshot.replica_set.votes, votes),) if member.voting else ()),
         ),
         steps=(members.make_reconfig_step(title, "", before, after, term=snapshot.replica_set.term, proof=proof),),
-        impact=members.warn_if_even_voters(result, votes) if member.voting else result,
+        risks=members.list_even_voter_risks(votes) if member.voting else (),
         state_fingerprint=members.make_state_fingerprint(snapshot),
         notes=(
             *([f"{member.name} keeps running with its data but no longer serves clients."] if member.up else ()),

@@ -14,15 +14,12 @@ from console.change.values.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.plan import Check, Plan
-from console.cluster.fault_tolerance.simulation import simulate_priority
-from console.cluster.fault_tolerance.whatif import Impact, assess_impact
-from console.cluster.fault_tolerance.worsening import assess_member_change
 from console.cluster.replication.successors import list_electable_members
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures
+from console.values.caveat import Caveat, CaveatCode
 
 PARAMETERS = (
     Parameter(
@@ -48,7 +45,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Set the priority of {member.name} to {priority:g}",
         checks=(*members.check_reconfig(snapshot.replica_set, after), *_check_priority(snapshot, member, priority)),
         steps=() if member.priority == priority else (step,),
-        impact=assess_priority(snapshot, member, priority),
         state_fingerprint=members.make_state_fingerprint(snapshot),
         notes=describe_takeover(snapshot, member, priority),
     )
@@ -60,14 +56,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         notes=(f"This ends the hold of {member.name}: {hold.describe()}", *plan.notes),
         overridden_hold_owner="" if hold.owner == format_user_at_host() else hold.owner,
     )
-
-
-def assess_priority(snapshot: Snapshot, member: Member, priority: float) -> Impact:
-    """A priority that leads to an election is never harmless, because writes pause."""
-    after = simulate_priority(snapshot, member.name, priority)
-    if describe_takeover(snapshot, member, priority):
-        return assess_impact(snapshot, after, tier="replica_set")
-    return assess_member_change(snapshot, after)
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

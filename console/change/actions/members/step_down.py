@@ -11,7 +11,6 @@ from console.change.operations.members.fixes import suggest_more_members, sugges
 from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
 from console.change.operations.members.member_state import check_backup_lock, check_primary
 from console.change.operations.members.operations import StepDown
-from console.change.values.abridged import Abridged
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -21,8 +20,7 @@ from console.change.values.action import (
     ReverseAction,
 )
 from console.change.values.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.redundancy import measure_quorum
-from console.cluster.fault_tolerance.whatif import assess_impact
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import find_broken_links, list_unreachable_peers
 from console.cluster.replication.successors import (
     MAX_CAUGHT_UP_LAG_S,
@@ -35,6 +33,7 @@ from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Sn
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
 from console.ports.protocols import StepsDown
+from console.values.abridged import Abridged
 from console.values.duration import Duration
 
 ELECTION_TIMEOUT_S = 30.0
@@ -95,7 +94,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(_check_candidate(c) for c in candidates if _is_meant_to_take_over(snapshot, c.member)),
         ),
         steps=(_make_step(replica_set, primary, chosen, successors, parameters),) if primary else (),
-        impact=assess_impact(snapshot, snapshot, tier="replica_set"),
         state_fingerprint=make_state_fingerprint(replica_set),
         notes=_list_notes(replica_set, successors, parameters),
     )

@@ -7,11 +7,11 @@ does not know about the freeze, hands over to a frozen member, and the set waits
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
-from console.change.values.abridged import Abridged
 from console.change.values.action import Parameter
 from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.replication.successors import Successor
 from console.cluster.snapshot import Member, MemberState, Snapshot
+from console.values.abridged import Abridged
 
 MAX_PRIORITY = 1000.0
 HANDOVER_DURATION_S = 8.0

@@ -17,8 +17,8 @@ from console.change.operations.members.fixes import UNREAD_FIX
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan
-from console.cluster.fault_tolerance.failed_nodes import is_server_useless
 from console.cluster.replication.reachability import is_seen_up
+from console.cluster.site_model.failed_nodes import is_server_useless
 from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceState, Snapshot, SuccessState
 from console.cluster.text import join_names
 from console.values.freshness import describe_age

@@ -1,10 +1,12 @@
 """Checks that a server can take the place of the others, and that the others can take its place."""
 
+import re
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
 from console.change.values.plan import Check, Plan
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.installations import (
     join_server_names,
     list_differences,
@@ -44,7 +46,28 @@ def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInsta
     notes = [_describe_unchecked_key(own.node, reason) for reason in dict.fromkeys(_list_key_problems(snapshot, own))]
     if not own.reason and all(i.is_default_path_missing for i in own.items if i.kind is ComparedItemKind.VERSION):
         notes.append(f"The version of {own.node} was not compared with the other servers: {NO_VERSION_FIX}.")
+    if plan.effect is Effect.ADD and (outdated := _describe_outdated_version(snapshot, own)):
+        plan = plan.add_risk(RiskKind.CLIENT_HARM, outdated)
     return replace(plan, checks=(*plan.checks, *check_items(snapshot, own)), notes=(*notes, *plan.notes))
+
+
+def _describe_outdated_version(snapshot: Snapshot, own: Installation) -> str:
+    """Empty unless it is older than that of every server in service, as on a spare that an update has left out."""
+    serving = {server.name for server in snapshot.app_servers if Admin.READY in server.admin_states} - {own.node}
+    versions = [_find_version(each) for each in snapshot.installations if each.node in serving]
+    version = _find_version(own)
+    if _list_numbers(version) and versions and all(_list_numbers(version) < _list_numbers(other) for other in versions):
+        return f"{own.node} has the older version {version}, which may not fit the database"
+    return ""
+
+
+def _list_numbers(version: str) -> list[int]:
+    return [int(digits) for digits in re.findall(r"[0-9]{1,9}", version)]
+
+
+def _find_version(installation: Installation) -> str:
+    """Empty if it was not read."""
+    return next((item.value for item in installation.items if item.kind is ComparedItemKind.VERSION), "")
 
 
 def _describe_unchecked_key(server: str, reason: str) -> str:

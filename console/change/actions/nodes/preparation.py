@@ -9,7 +9,6 @@ from console.change.actions.members.candidate import check_version, list_setup_c
 from console.change.actions.nodes.boot_check import check_start_at_boot
 from console.change.actions.nodes.installation_checks import check_items
 from console.change.actions.nodes.instructions import complete_instructions, describe_boot_fix
-from console.change.values.abridged import Abridged
 from console.change.values.plan import Check, Plan
 from console.cluster.installations import list_differences, list_servers_reporting_item
 from console.cluster.snapshot import Health, Node, Snapshot, SpareMember
@@ -17,6 +16,7 @@ from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation
 from console.cluster.snapshot.questions import MachineQuestion, NewMemberQuestion, NewServerQuestion
 from console.cluster.text import pluralize
+from console.values.abridged import Abridged
 from console.values.reason import ReasonCode, classify
 
 PEERS_BY_ROLE = {"member": "members", "app": "servers"}

@@ -18,9 +18,8 @@ from console.change.operations.balancers.proofs import BalancerReloaded
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer
 from console.change.values.action import Action, ParameterValue
-from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.routing.balancer_clients import list_other_holders, may_get_clients
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
@@ -28,6 +27,7 @@ from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import ReloadQuestion
 from console.cluster.text import join_names
 from console.cluster.views import BalancerView
+from console.values.caveat import Caveat, CaveatCode
 
 RELOAD_TIMEOUT_S = 45.0
 MAX_TRIAL_AGE_S = 3600
@@ -49,26 +49,28 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         undo_note="none: restore the previous configuration file, and reload again",
         timeout_s=RELOAD_TIMEOUT_S,
     )
-    impact = assess_impact(snapshot, snapshot, tier="app")
     summary = "no connection is closed at once" if view.facts.reload_limit else "no connection is closed"
     plan = Plan(
         title=f"Reload {target}",
         checks=(*_check_reload(snapshot, target), *_check_resets(view), *_check_state_file(view)),
         steps=(step, *handover.make_pool_restore_steps(restore)),
-        impact=replace(impact, grade=SafetyGrade.SAFE, summary=summary, considerations=()),
+        reassurance=summary,
     )
     plan = add_detour(snapshot, _protect_closed_servers(snapshot, plan, restore), target)
     if taken_out := [entry.server for entry in view.servers if entry.serving and entry.is_saved_out_of_service]:
-        plan = replace(plan, impact=plan.impact.degrade(f"its state file takes {join_names(taken_out)} out of service"))
+        plan = plan.add_risk(RiskKind.CLIENT_HARM, f"its state file takes {join_names(taken_out)} out of service")
     if (resets := _describe_resets(view)) and any(entry.fault or entry.check is Health.DOWN for entry in view.servers):
-        plan = replace(plan, impact=plan.impact.degrade(f"a server fails, and {resets}"))
+        plan = plan.add_risk(RiskKind.CLIENT_HARM, f"a server fails, and {resets}")
+    is_degraded = plan.risks or any(step.op.moves_virtual_address for step in plan.steps)
     state = (
         (f"{target} out of service", join_names(map(str, restore.disabled_servers))),
-        ("impact", str(plan.impact.grade)),  # without it, the hashes of released versions would not match
+        (
+            "impact",
+            "degraded" if is_degraded else "safe",
+        ),  # without it, the hashes of released versions would not match
     )
-    impact = replace(plan.impact, is_temporary=True)
     notes = (*_advise_standby_first(snapshot, target), *plan.notes)
-    return replace(plan, state_fingerprint=(*plan.state_fingerprint, *state), impact=impact, notes=notes)
+    return replace(plan, state_fingerprint=(*plan.state_fingerprint, *state), notes=notes)
 
 
 def _advise_standby_first(snapshot: Snapshot, name: str) -> Iterator[str]:
@@ -120,7 +122,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
             plan,
             checks=(*plan.checks, *check_handover(snapshot, own)),
             steps=(*first_steps, plan.steps[0], *handover.make_rejoin_steps(snapshot, own, restore)),
-            impact=handover.assess_balancer_downtime(snapshot, own),
+            reassurance="",
             state_fingerprint=handover.make_state_fingerprint(snapshot, name),
             notes=(
                 f"The address moves so that no request reaches {servers}. To avoid the move, {fix}.",
@@ -128,7 +130,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
             ),
         )
     summary = f"requests can reach {servers} for a moment after the reload"
-    return replace(plan, impact=plan.impact.degrade(summary), notes=(f"To avoid this, {fix}.",))
+    return replace(plan.add_risk(RiskKind.CLIENT_HARM, summary), notes=(f"To avoid this, {fix}.",))
 
 
 def _list_line_edits(snapshot: Snapshot, restore: RestorePools) -> list[LineEdit] | None:

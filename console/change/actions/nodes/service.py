@@ -15,7 +15,6 @@ from console.change.actions.members import step_down
 from console.change.actions.pools import drain
 from console.change.actions.pools import servers as pool
 from console.change.operations.balancers.proofs import BalancerUp, OtherBalancersCanServe
-from console.change.operations.members import stop_checks
 from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
 from console.change.operations.members.long_writes import LONG_WRITES_PARAMETER
 from console.change.operations.nodes.node_state import is_down, list_running_peers
@@ -28,19 +27,17 @@ from console.change.operations.nodes.proofs import (
     ServerHealthy,
 )
 from console.change.operations.pools.proofs import HasAdminState
-from console.change.values.abridged import Abridged
 from console.change.values.action import Parameter, ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError, Step, make_wait_step
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.redundancy import measure_redundancy
-from console.cluster.fault_tolerance.simulation import simulate_member_down, simulate_server_in_maint
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, find_worst_impact
-from console.cluster.fault_tolerance.worsening import assess_member_change, assess_server_change
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
+from console.cluster.prediction import simulate_server_in_maint
 from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, AppServer, Member, Node, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.text import join_names
+from console.values.abridged import Abridged
 from console.values.duration import Duration
 from console.values.immutable import Immutable
 
@@ -192,16 +189,10 @@ def _list_node_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ..
     return (*pool.list_maint_notes(snapshot, roles.app_server), *notes) if roles.app_server else notes
 
 
-def assess_downtime(snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]) -> Impact:
-    """The worst impact of the nodes that its service runs."""
-    if not roles.peers:
-        return _assess_node_downtime(snapshot, roles, parameters)
-    impacts = [_assess_node_downtime(state, each, parameters) for state, each in predict_withdrawals(snapshot, roles)]
+def list_stop_risks(roles: NodeComponents) -> tuple[Risk, ...]:
+    """The risk that names the other nodes of its service; none if there are none."""
     others = f"this also stops {join_names(peer.node.name for peer in roles.peers)}"
-    summary = "; ".join((others, *(impact.summary for impact in impacts)))
-    stopped = StartOrStopService(roles.node.name, "stop").predict_snapshot(snapshot)
-    worst = replace(find_worst_impact(impacts), summary=summary, before=impacts[0].before)
-    return worst if worst.grade is SafetyGrade.UNSAFE else replace(worst, after=measure_redundancy(stopped))
+    return (Risk(RiskKind.SIDE_EFFECT, others),) if roles.peers else ()
 
 
 def predict_withdrawals(snapshot: Snapshot, roles: NodeComponents) -> Iterator[tuple[Snapshot, NodeComponents]]:
@@ -210,27 +201,6 @@ def predict_withdrawals(snapshot: Snapshot, roles: NodeComponents) -> Iterator[t
         yield snapshot, each
         if each.app_server and roles.peers:
             snapshot = simulate_server_in_maint(snapshot, each.node.name)
-
-
-def _assess_node_downtime(
-    snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
-) -> Impact:
-    """The impact while the node is out of service; that of a node with several roles is the worse one."""
-    if roles.failover:
-        return addresses.assess_balancer_downtime(snapshot, roles.failover)
-    is_needed = roles.in_replica_set and stop_checks.is_needed_for_write_concern(snapshot, roles.node.name)
-    if roles.member or is_needed or roles.node.roles == ("member",):
-        after = simulate_member_down(snapshot, roles.node.name)
-        absence_s = float(parameters["absence"])
-        if roles.app_server is None:
-            return assess_member_change(snapshot, after, absence_s)
-        after = simulate_server_in_maint(after, roles.node.name)
-        impacts = [assess_member_change(snapshot, after, absence_s), assess_server_change(snapshot, after)]
-        return replace(find_worst_impact(impacts), summary="; ".join(impact.summary for impact in impacts))
-    result = assess_server_change(snapshot, simulate_server_in_maint(snapshot, roles.node.name))
-    if not result.before.are_servers_known:
-        return replace(result, summary="unknown: no load balancer can be read")
-    return result
 
 
 def make_state_fingerprint(snapshot: Snapshot, roles: NodeComponents) -> tuple[tuple[str, str], ...]:

@@ -18,18 +18,19 @@ from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
 from console.change.operations.pools.operations import to_backend_server
 from console.change.values.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
-from console.change.values.caveat import Caveat, CaveatCode
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.simulation import simulate_node_started, simulate_server_ready
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
+from console.cluster.fault_tolerance.redundancy import measure_redundancy
+from console.cluster.prediction import simulate_node_started, simulate_server_ready
 from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.services import list_service_peers
 from console.cluster.text import join_names, pluralize
+from console.values.caveat import Caveat, CaveatCode
 
 CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 """The possible actions if the node does not work at the deadline."""
@@ -130,7 +131,8 @@ def _plan_node(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, 
         title=f"Start {target}",
         checks=tuple(check_start(snapshot, roles)),
         steps=(*start_steps, *([ready_step] if ready_step else [])),
-        impact=_assess_impact(snapshot, roles),
+        risks=tuple(_list_risks(snapshot, roles)),
+        reassurance=_describe_gain(snapshot, roles),
         state_fingerprint=((f"{target} service", str(roles.node.service_state)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin_state=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
@@ -164,25 +166,23 @@ def _make_health_proof(roles: NodeToStart) -> Proof | None:
     return pool.make_serving_proof(replace(roles.app_server, entries=serving)) if serving else ServerHealthy(name)
 
 
-def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
-    """A start takes nothing out of service, so it is safe even where too little works afterwards."""
+def _describe_gain(snapshot: Snapshot, roles: NodeToStart) -> str:
     is_unchanged = roles.is_running and roles.app_server is not None and not roles.server_to_enable
     after = snapshot if is_unchanged else simulate_node_started(snapshot, roles.node.name)
     if roles.server_to_enable:
         after = simulate_server_ready(after, roles.node.name)
-    result = assess_impact(snapshot, after, tier="replica_set" if roles.member else "app")
-    redundancy = result.after
+    redundancy = measure_redundancy(after)
     if roles.member:
-        summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
+        gain = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
-        summary = f"{redundancy.servers_up} of {redundancy.non_backup_server_count} application servers will serve"
-    result = replace(
-        result, grade=SafetyGrade.SAFE, summary=f"nothing is taken out of service; {summary}", is_harmless=True
-    )
+        gain = f"{redundancy.servers_up} of {redundancy.non_backup_server_count} application servers will serve"
+    return f"nothing is taken out of service; {gain}"
+
+
+def _list_risks(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Risk]:
     if missing := _list_missing_servers(snapshot, roles):
-        names = join_names(missing)
-        return result.degrade(f"{roles.node.name} may get clients at once, and lacks {names} until `add-server`")
-    return result
+        harm = f"{roles.node.name} may get clients at once, and lacks {join_names(missing)} until `add-server`"
+        yield Risk(RiskKind.CLIENT_HARM, harm)
 
 
 def _list_missing_servers(snapshot: Snapshot, roles: NodeToStart) -> list[str]:

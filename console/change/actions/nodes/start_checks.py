@@ -6,9 +6,9 @@ from console.change.actions.nodes.checks import check_service, check_service_per
 from console.change.actions.nodes.service import find_node
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.values.plan import Check
-from console.cluster.fault_tolerance.failed_nodes import is_member_lost
 from console.cluster.findings.steps import describe_disk_repair
 from console.cluster.replication.reachability import is_unreachable_by_all
+from console.cluster.site_model.failed_nodes import is_member_lost
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Hold, Member, Node, ServiceState, Snapshot
 from console.cluster.text import join_names
 from console.values.immutable import Immutable

@@ -39,7 +39,7 @@ def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Stop {target}",
         checks=checks,
         steps=steps,
-        impact=service.assess_downtime(snapshot, roles, parameters),
+        risks=service.list_stop_risks(roles),
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=notes,
         hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True) if needs_hold else None,
@@ -53,7 +53,7 @@ def plan_restart(snapshot: Snapshot, target: str, parameters: Mapping[str, Param
         title=f"Restart {target}",
         checks=check_stop(snapshot, roles, parameters),
         steps=service.make_restart_steps(snapshot, roles, parameters),
-        impact=service.assess_downtime(snapshot, roles, parameters),
+        risks=service.list_stop_risks(roles),
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=service.list_plan_notes(snapshot, roles),
     )

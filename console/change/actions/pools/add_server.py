@@ -17,10 +17,8 @@ from console.change.operations.pools.operations import AddServers, BackendServer
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold
-from console.cluster.fault_tolerance.simulation import simulate_server_added
-from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.identity.address import is_ip, join_address, split
-from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot, WrittenLine
+from console.cluster.snapshot import Admin, AppServer, Backend, PoolMember, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import NewServerQuestion
 from console.cluster.text import format_name_suggestion, join_names
@@ -133,11 +131,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     model = find_model(snapshot, like) if like else None
     entries = _make_entries(snapshot, server, model, int(parameters["weight"]))
     persists = persist.is_persist_requested(parameters)
-    serving = (
-        replace(entry.make_pool_member(), admin=Admin.READY, check=Health.UP, backup=_is_backup(snapshot, entry))
-        for entry in entries
-    )
-    after = replace(server, entries=(*server.entries, *serving))
     plan = Plan(
         title=f"Add {target} to the backends",
         checks=(
@@ -149,7 +142,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *check_balancers(snapshot),
         ),
         steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"]), like) if entries else (),
-        impact=assess_server_change(snapshot, simulate_server_added(snapshot, after)),
         state_fingerprint=(
             *pool.make_state_fingerprint(server),
             *((str(entry.location), "absent") for entry in entries),
@@ -271,10 +263,13 @@ def _check_name(snapshot: Snapshot, server: AppServer, entries: tuple[ServerSpec
     balancers = {entry.location.balancer for entry in entries}
     failing = [name for name, ip in inspection.ip_by_balancer if name in balancers and not ip]
     unanswered = [name for name in inspection.balancers_without_answer if name in balancers]
-    check = Check(name=f"host name of {server.name}", ok=False, actual="", expected="known to every load balancer")
+    fix = "add it to DNS or to /etc/hosts there, or give its IP address"
+    actual = f"{join_names(failing)} cannot resolve {host}"
+    check = Check(
+        name=f"host name of {server.name}", ok=False, actual=actual, expected="known to every load balancer", fix=fix
+    )
     if failing:
-        fix = "add it to DNS or to /etc/hosts there, or give its IP address"
-        yield replace(check, actual=f"{join_names(failing)} cannot resolve {host}", fix=fix)
+        yield check
     elif unanswered:
         reason = Reason(f"no answer to the lookup of {host} for {join_names(unanswered)}", ReasonCode.NO_ANSWER)
         yield check.mark_if_unanswered(reason, "try again, check the name servers, or give its IP address")

@@ -11,7 +11,6 @@ from console.change.operations.pools.unreachable_balancers import (
     warn_of_unreachable_balancer,
 )
 from console.change.values.plan import Check
-from console.cluster.fault_tolerance.failed_nodes import may_have_clients
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.serving import (
     BackendKey,
@@ -22,6 +21,7 @@ from console.cluster.routing.serving import (
     is_serving,
     list_standby_backups,
 )
+from console.cluster.site_model.failed_nodes import may_have_clients
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Snapshot
 from console.cluster.text import inflect, join_names
 from console.values.freshness import (

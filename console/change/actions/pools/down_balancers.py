@@ -26,6 +26,7 @@ from console.change.operations.pools.unreachable_balancers import (
 from console.change.values.action import ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step, merge_checks
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.routing.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes, list_service_peers
@@ -86,7 +87,7 @@ def _warn_of_unlisted_holder(plan: Plan, snapshot: Snapshot) -> Plan:
     if not is_served_elsewhere(snapshot) or not has_pool_operations(plan):
         return plan
     risk = "clients use a load balancer outside the cluster file, which will not be changed"
-    return replace(plan, impact=plan.impact.degrade(f"{risk}; {plan.impact.summary}"))
+    return plan.add_risk(RiskKind.CLIENT_HARM, risk)
 
 
 def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...]) -> Plan:
@@ -110,11 +111,8 @@ def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...
 
 def _describe_skipped(plan: Plan, names: tuple[str, ...], state: str, note: str) -> Plan:
     fact = f"{join_names(names)} {inflect(len(names), 'is', 'are')} {state} and will not be changed"
-    summary = f"{plan.impact.summary}; {fact}"
-    keeps_grade = state == "down" and plan.impact.is_harmless
     return replace(
-        plan,
-        impact=replace(plan.impact, summary=summary) if keeps_grade else plan.impact.degrade(summary),
+        plan.add_risk(RiskKind.OMISSION if state == "down" else RiskKind.WEAKNESS, fact),
         state_fingerprint=(*plan.state_fingerprint, *((f"{name} health", state) for name in names)),
         notes=(note, *plan.notes),
     )

@@ -13,8 +13,6 @@ from console.change.operations.pools.session_wait import CHOICES_ON_TIMEOUT, mak
 from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, Parameter, ParameterValue, make_deadline_parameters
 from console.change.values.plan import Plan, PlanError, PlannedHold
-from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
-from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -100,7 +98,6 @@ def _make_drain_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, P
             check_capacity(snapshot, server),
         ),
         steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step else (),
-        impact=assess_server_change(snapshot, simulate_server_in_maint(snapshot, target)),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from console.change.operations.pools.ended_sessions import SessionEnding, list_session_endings
 from console.change.values.plan import Check, Plan, merge_checks
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.snapshot import Snapshot
 
 
@@ -27,7 +28,6 @@ def warn_of_ended_sessions(snapshot: Snapshot, plan: Plan) -> Plan:
     ]
     warned = {check.name for check in warnings}
     notes = dict.fromkeys(f"{each.clause}." for each in endings if each.subject not in warned)
-    impact = plan.impact
-    if warnings and impact.is_harmless:  # its summary can say that nothing gets worse
-        impact = replace(impact, summary=f"it ends open sessions; apart from that, {impact.summary}")
-    return replace(plan, checks=tuple(merge_checks(plan.checks, warnings)), notes=(*plan.notes, *notes), impact=impact)
+    if warnings:
+        plan = plan.add_risk(RiskKind.SIDE_EFFECT, "it ends open sessions")
+    return replace(plan, checks=tuple(merge_checks(plan.checks, warnings)), notes=(*plan.notes, *notes))

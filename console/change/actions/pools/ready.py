@@ -13,8 +13,6 @@ from console.change.operations.pools.proofs import HasAdminState
 from console.change.operations.pools.traffic_notes import list_return_notes
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
-from console.cluster.fault_tolerance.simulation import simulate_server_ready
-from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import describe_state_file_conflicts, explain_disabled_entries, join_backend_names
 from console.cluster.findings.steps import list_unrepaired_servers
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
@@ -42,7 +40,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(() if step else _check_not_disabled(server)),
         ),
         steps=(step,) if step else (),
-        impact=assess_server_change(snapshot, simulate_server_ready(snapshot, target)),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *_list_notes(snapshot, server),

@@ -14,8 +14,6 @@ from console.change.operations.pools.operations import AddServers, DeleteServers
 from console.change.operations.pools.session_wait import make_session_wait_step
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlannedHold, Step
-from console.cluster.fault_tolerance.simulation import simulate_server_removed
-from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
@@ -36,7 +34,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Remove {target} from the backends",
         checks=(*maint_plan.checks, *_check_deletable(server)),
         steps=(*steps, _make_delete_step(server)) if server.entries else (),
-        impact=assess_server_change(snapshot, simulate_server_removed(snapshot, target)),
         state_fingerprint=(*maint_plan.state_fingerprint, *pool.make_weight_fingerprint(server)),
         notes=(
             *pool.list_maint_notes(snapshot, server),

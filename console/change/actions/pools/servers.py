@@ -17,11 +17,11 @@ from console.change.operations.pools.session_wait import (
     make_session_wait_step,
 )
 from console.change.operations.pools.traffic_notes import list_drain_notes
-from console.change.values.abridged import Abridged
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, PlanError, Step
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
+from console.values.abridged import Abridged
 
 AdminStates = tuple[tuple[BackendServer, Admin], ...]
 

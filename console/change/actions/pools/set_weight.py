@@ -17,11 +17,7 @@ from console.change.values.action import (
     ReverseAction,
 )
 from console.change.values.plan import Plan, Step
-from console.cluster.fault_tolerance.simulation import simulate_weight
-from console.cluster.fault_tolerance.whatif import Impact, assess_impact
-from console.cluster.fault_tolerance.worsening import assess_server_change
 from console.cluster.findings.pools import join_backend_names
-from console.cluster.routing.serving import find_failing_servers, group_by_backend
 from console.cluster.snapshot import AppServer, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
@@ -66,7 +62,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         title=f"Set the weight of {target} to {label}",
         checks=(*check_backends(snapshot, server), *((check_capacity(snapshot, server),) if wanted == 0 else ())),
         steps=(step,) if before != after else (),
-        impact=_assess_impact(snapshot, server, max(weights.values(), default=0)),
         state_fingerprint=(*pool.make_state_fingerprint(server), *pool.make_weight_fingerprint(server)),
         notes=(*_list_notes(server, weights), *reload.list_weight_reset_notes(snapshot, server, weights, parameters)),
     )
@@ -75,28 +70,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         return line.weighed.replace("{weight}", str(weights[entry])) if line else None
 
     return persist.add_write_step(plan, snapshot, entries, parameters, edit_line)
-
-
-def _assess_impact(snapshot: Snapshot, server: AppServer, weight: int) -> Impact:
-    """Another weight above 0 takes no server away, but moves load; a first weight only adds a server."""
-    after = simulate_weight(snapshot, server.name, weight)
-    if weight and any(entry.serving for entry in server.entries):
-        impact = assess_impact(snapshot, after)
-        failing = _find_failing_gainers(snapshot, server, weight)
-        return impact.degrade(f"more requests go to {join_names(failing)}, where they fail") if failing else impact
-    return assess_server_change(snapshot, after)
-
-
-def _find_failing_gainers(snapshot: Snapshot, server: AppServer, weight: int) -> set[str]:
-    """The failing servers that would get a larger share of the requests."""
-    gainers: set[str] = set()
-    for entry in server.known_pool_entries:
-        failing = find_failing_servers(group_by_backend(snapshot).get((entry.balancer, entry.backend), ()))
-        if server.name in failing and weight > entry.weight:
-            gainers.add(server.name)
-        elif server.name not in failing and weight < entry.weight:
-            gainers |= failing
-    return gainers
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

@@ -24,15 +24,14 @@ from console.change.actions.sizes.checks import (
 from console.change.actions.sizes.disk import plan_disk_resize, read_current_disk_size
 from console.change.actions.sizes.workers import (
     check_memory_for_workers,
-    grade_fewer_workers,
     list_worker_notes,
+    list_worker_risks,
     warn_of_worker_reload,
 )
 from console.change.operations.members.member_state import check_backup_lock
 from console.change.operations.nodes.operations import Resize
 from console.change.operations.nodes.proofs import HasServiceState, NodeHasSize, format_size
 from console.change.operations.sizes.proofs import CacheWithinLimit
-from console.change.values.abridged import Abridged
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -42,11 +41,12 @@ from console.change.values.action import (
     ReverseAction,
 )
 from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_step
-from console.cluster.fault_tolerance.whatif import Impact, SafetyGrade, assess_impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import CacheQuestion, DiskQuestion
+from console.values.abridged import Abridged
 from console.values.bytesize import ByteSize, format_bytes, format_exact_bytes
 
 
@@ -133,7 +133,6 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     restart = not is_live and (wanted != Size() or not (disk_bytes or node.has_disk_config or cache))
     sizes = (_format_title_size(title_size, parameters), disk_bytes and f"{format_exact_bytes(disk_bytes)} of disk")
     leftover = _describe_leftover(node, wanted)
-    impact = _assess_impact(snapshot, roles, parameters, restart=restart, grows_disk=bool(disk.steps))
     plan = Plan(
         title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
         checks=(
@@ -145,7 +144,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.find_member(target))),
         ),
         steps=(*disk.steps, *_make_steps(snapshot, roles, parameters, wanted, cache or CacheChange(), restart=restart)),
-        impact=grade_fewer_workers(impact, snapshot, node, wanted),
+        risks=(
+            *([Risk(RiskKind.IRREVERSIBLE, "the disk cannot be made smaller again")] if disk.steps else ()),
+            *(service.list_stop_risks(roles) if restart else ()),
+            *list_worker_risks(snapshot, node, wanted),
+        ),
+        reassurance="" if restart else "nothing is stopped",
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=(
             *(service.list_plan_notes(snapshot, roles) if restart else ()),
@@ -163,24 +167,6 @@ def _needs_release(node: Node, wanted: Size, cache: CacheChange | None) -> bool:
     if not (node.can_resize_live and cache and cache.freed_bytes and wanted.memory_bytes):
         return False
     return (node.service_memory_bytes or 0) > wanted.memory_bytes
-
-
-def _assess_impact(
-    snapshot: Snapshot,
-    roles: service.NodeComponents,
-    parameters: Mapping[str, ParameterValue],
-    *,
-    restart: bool,
-    grows_disk: bool,
-) -> Impact:
-    if restart:
-        impact = service.assess_downtime(snapshot, roles, parameters)
-    else:
-        unchanged = assess_impact(snapshot, snapshot, tier="replica_set" if roles.in_replica_set else "app")
-        impact = replace(unchanged, grade=SafetyGrade.SAFE, summary="nothing is stopped", considerations=())
-    if not grows_disk:
-        return impact
-    return replace(impact.degrade(f"the disk cannot be made smaller again; {impact.summary}"), is_irreversible=True)
 
 
 def _is_live(plan: Plan) -> bool:

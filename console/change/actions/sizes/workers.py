@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.capacity import estimate_server_sessions
-from console.cluster.fault_tolerance.whatif import Impact
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.remaining_traffic import is_out_of_service
 from console.cluster.snapshot import Admin, Node, Size, Snapshot, sum_sessions
 from console.cluster.text import pluralize
@@ -81,17 +81,17 @@ def warn_of_worker_reload(snapshot: Snapshot, plan: Plan, node: Node, wanted: Si
     return replace(plan, checks=(*plan.checks, check))
 
 
-def grade_fewer_workers(impact: Impact, snapshot: Snapshot, node: Node, wanted: Size) -> Impact:
-    """Degraded if its part of the peak would wait for a worker, at once or after the loss of another server."""
+def list_worker_risks(snapshot: Snapshot, node: Node, wanted: Size) -> tuple[Risk, ...]:
+    """The risk that its part of the peak would wait for a worker, at once or after the loss of another server."""
     if not (wanted.workers and _has_fewer_workers(node, wanted)):
-        return impact
+        return ()
     for after_loss, condition in ((False, ""), (True, " if another server is lost")):
         sessions = estimate_server_sessions(snapshot, node.name, after_loss=after_loss) or 0.0
         if sessions > wanted.workers:
             demand = f"{node.name} gets {pluralize(ceil(sessions), 'session')} at the peak{condition}"
-            shortage = f"{demand}, too many for {pluralize(wanted.workers, 'worker')}"
-            return impact.degrade(f"{impact.summary}; afterwards {shortage}")
-    return impact
+            shortage = f"afterwards {demand}, too many for {pluralize(wanted.workers, 'worker')}"
+            return (Risk(RiskKind.WEAKNESS, shortage),)
+    return ()
 
 
 def _find_available_bytes(node: Node, wanted: Size, reserved_bytes: int) -> int | None:

@@ -17,7 +17,7 @@ from console.change.values.evaluation import evaluate_checks
 from console.change.values.operation import Operation
 from console.change.values.plan import Check
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.simulation import replace_named
+from console.cluster.prediction import replace_named
 from console.cluster.routing.virtual_addresses import find_failover_status, list_virtual_addresses
 from console.cluster.snapshot import AppServer, Health, ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus

@@ -14,7 +14,7 @@ from console.change.operations.nodes.proofs import HasServiceState, MemberCaught
 from console.change.values.evaluation import evaluate_checks, make_failed_inspection_result
 from console.change.values.plan import Check
 from console.change.values.proof import Proof, ProofResult, is_outdated
-from console.cluster.fault_tolerance.simulation import simulate_member_down
+from console.cluster.prediction import simulate_member_down
 from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.inspection import DataDirectory, OldDataState

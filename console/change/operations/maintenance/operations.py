@@ -4,7 +4,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.change.values.operation import NoSnapshotEffectMixin, Operation
-from console.cluster.fault_tolerance.simulation import replace_member, simulate_node_started, simulate_node_stopped
+from console.cluster.prediction import replace_member, simulate_node_started, simulate_node_stopped
 from console.cluster.snapshot import OldData, Snapshot
 from console.cluster.snapshot.inspection import DataDirectory
 from console.instances.plugin_instances import PluginInstances

@@ -4,8 +4,8 @@ from msgspec import field
 
 from console.change.operations.members.configuration_proofs import was_seen_within
 from console.change.values.proof import Proof, ProofResult
-from console.cluster.fault_tolerance.redundancy import measure_quorum
 from console.cluster.merging.elections import describe_time_without_primary
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S, list_successors, list_up_to_date_members
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.text import format_count_with_verb, join_names, pluralize

@@ -9,7 +9,6 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.operations.members.operations import StepDown
-from console.change.values.abridged import Abridged
 from console.change.values.action import Parameter
 from console.change.values.plan import Check, Plan, Step
 from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
@@ -17,6 +16,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.open_writes import OpenWrite, WriteKind
 from console.cluster.snapshot.questions import LongWritesQuestion
 from console.cluster.text import join_names
+from console.values.abridged import Abridged
 from console.values.duration import Duration, format_duration, format_short_duration
 from console.values.immutable import Immutable
 

@@ -9,7 +9,7 @@ from console.change.operations.members.configuration_proofs import HasReplicaSet
 from console.change.values.operation import Operation
 from console.change.values.proof import Proof
 from console.cluster.configuration import MemberConfigs, list_changed_addresses
-from console.cluster.fault_tolerance.simulation import simulate_election, simulate_new_primary
+from console.cluster.prediction import simulate_election, simulate_new_primary
 from console.cluster.replication.successors import can_become_primary, rank_for_election
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.views import MemberConfig

@@ -10,13 +10,14 @@ from console.change.operations.members.member_state import (
     check_primary,
 )
 from console.change.values.plan import Check
-from console.cluster.fault_tolerance.failed_nodes import is_member_lost
-from console.cluster.fault_tolerance.redundancy import measure_quorum, measure_redundancy
-from console.cluster.fault_tolerance.simulation import simulate_member_down
-from console.cluster.fault_tolerance.whatif import can_catch_up, check_oplog_window
+from console.cluster.fault_tolerance.absence import can_catch_up, check_oplog_window
+from console.cluster.fault_tolerance.redundancy import measure_redundancy
+from console.cluster.prediction import simulate_member_down
+from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import describe_broken_links, is_applying_writes, is_unreachable_by_all
 from console.cluster.replication.successors import ignore_transient_lag, list_other_voters, list_unready_voters
 from console.cluster.replication.write_concern import LOWER_WRITE_CONCERN_COMMAND
+from console.cluster.site_model.failed_nodes import is_member_lost
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import join_names, pluralize
 from console.values.freshness import is_fresh

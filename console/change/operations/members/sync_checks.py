@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from console.change.operations.members.fixes import UNREAD_FIX, suggest_new_copy, suggest_set_fix
-from console.change.values.abridged import Abridged
 from console.change.values.plan import Check
 from console.cluster.replication import oplog
 from console.cluster.replication.initial_sync import find_copy_size, list_sync_sources
 from console.cluster.snapshot import CopySize, Health, Member, Node, ReplicaSet, Snapshot, SpareMember
+from console.values.abridged import Abridged
 from console.values.bytesize import format_bytes, format_data_size
 from console.values.duration import format_rounded_duration
 

@@ -7,7 +7,6 @@ from msgspec.structs import replace
 from console.change.operations.members.access_checks import check_database_access, make_access_query
 from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.shared_service import check_shared_services
-from console.change.values.abridged import Abridged
 from console.change.values.plan import Check, Step, merge_checks
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import Inspection, StopFacts, Verification
@@ -21,6 +20,7 @@ from console.cluster.snapshot.questions import (
     StartQuestion,
     StopQuestion,
 )
+from console.values.abridged import Abridged
 
 HOST_FIX = "correct this on its host first"
 

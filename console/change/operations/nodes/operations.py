@@ -5,7 +5,7 @@ from functools import reduce
 from msgspec.structs import replace
 
 from console.change.values.operation import Operation
-from console.cluster.fault_tolerance.simulation import simulate_node_started, simulate_node_stopped
+from console.cluster.prediction import simulate_node_started, simulate_node_stopped
 from console.cluster.snapshot import Size, Snapshot
 from console.cluster.snapshot.services import list_service_nodes
 from console.instances.plugin_instances import PluginInstances

@@ -5,13 +5,14 @@ from abc import abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import reduce
+from operator import is_
 from typing import ClassVar
 
 from msgspec import field
 from msgspec.structs import replace
 
 from console.change.values.operation import Operation
-from console.cluster.fault_tolerance.simulation import simulate_server_added
+from console.cluster.prediction import simulate_server_added
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 from console.instances.plugin_instances import PluginInstances
@@ -335,7 +336,9 @@ def update_pool_members(
 
     def update(server: AppServer) -> AppServer:
         pools = (change(BackendServer(pool.balancer, pool.backend, pool.server), pool) for pool in server.entries)
-        return replace(server, entries=tuple(pool for pool in pools if pool is not None))
+        entries = [pool for pool in pools if pool is not None]
+        is_unchanged = len(entries) == len(server.entries) and all(map(is_, entries, server.entries))
+        return server if is_unchanged else replace(server, entries=tuple(entries))
 
     return replace(snapshot, app_servers=tuple(map(update, snapshot.app_servers)))
 

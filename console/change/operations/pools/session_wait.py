@@ -8,7 +8,6 @@ from msgspec import field
 
 from console.change.operations.pools.operations import BackendServer, EndSessions, to_backend_server
 from console.change.operations.pools.proofs import find_fresh_pool_member, find_pool_member
-from console.change.values.abridged import Abridged
 from console.change.values.plan import Step, make_wait_step
 from console.change.values.proof import Proof, ProofMonitor, ProofResult
 from console.cluster.remaining_traffic import describe_remaining_requests, would_lose_requests
@@ -19,6 +18,7 @@ from console.ports.capabilities import supports
 from console.ports.protocols import FindsOldWorkers, OldWorkers
 from console.ports.secrets import describe_error
 from console.system.tasks import run_together
+from console.values.abridged import Abridged
 from console.values.immutable import Immutable, Uncompared
 
 MIN_IDLE_TIME_S = 1.0

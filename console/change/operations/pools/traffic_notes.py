@@ -4,7 +4,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from console.change.operations.pools.abilities import can_drain
-from console.change.values.abridged import Abridged
 from console.change.values.plan import Plan
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.remaining_traffic import describe_fixes, join_routes
@@ -12,6 +11,7 @@ from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum_sessions
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names, pluralize
+from console.values.abridged import Abridged
 from console.values.duration import format_duration
 
 MIN_SESSION_SHARE = 0.5

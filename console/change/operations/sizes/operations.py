@@ -1,7 +1,7 @@
 """Changes of a member's cache, and of the storage below a data directory."""
 
 from console.change.values.operation import NoSnapshotEffectMixin, Operation
-from console.cluster.fault_tolerance.simulation import replace_member
+from console.cluster.prediction import replace_member
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.disk import Layer
 from console.instances.plugin_instances import PluginInstances

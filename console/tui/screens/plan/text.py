@@ -6,7 +6,7 @@ from textual.content import Content
 
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.whatif import Impact
+from console.cluster.fault_tolerance.impact import Impact
 from console.presentation.impact import present_impact_table
 from console.presentation.lines import Line
 from console.presentation.plans import describe_risk, present_notes, present_plan, present_verdict

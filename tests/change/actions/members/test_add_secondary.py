@@ -11,15 +11,16 @@ from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError
 from console.cluster.configuration import list_member_configs
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.refusals import refusal, warned
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members, with_spare
 
 
 def plan(snapshot: Snapshot, target: str = "db4", **parameters: Any) -> Plan:
     action = find_action("add-secondary")
-    return action.make_plan(snapshot, target, action.parse_parameters(parameters))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters(parameters))
 
 
 def test_emptying_the_data_directory_is_advised_only_for_data_that_was_seen() -> None:

@@ -25,6 +25,7 @@ from plugins.memory.replica_set import MemoryReplicaSet
 from tests.change.engine.runs import finished, last
 from tests.change.engine.test_execution_members import start
 from tests.change.memory_session import memory_session
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_member
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -37,7 +38,7 @@ ACTIONS = [("step-down", {}), ("step-down", {"to": "db3"}), ("restart", {}), ("r
 
 def make_plan(snapshot: Snapshot, name: str, target: str, values: dict[str, str]) -> Plan:
     action = find_action(name)
-    return action.make_plan(snapshot, target, action.parse_parameters(values))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters(values))
 
 
 async def refuse(*arguments: object, **options: object) -> None:

@@ -8,10 +8,11 @@ import pytest
 from console.change.operations.members.operations import ForceReconfigure
 from console.change.planning.registry import ACTIONS, find_action
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot
 from tests.change.refusals import refusal, warned
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, primary_lost, with_member
 
 DEAD: dict[str, Any] = {
@@ -33,7 +34,7 @@ def majority_lost() -> Snapshot:
 
 
 def plan(snapshot: Snapshot, target: str = "db2") -> Plan:
-    return find_action("force-reconfigure").make_plan(snapshot, target, {})
+    return make_graded_plan(find_action("force-reconfigure"), snapshot, target, {})
 
 
 def targets(snapshot: Snapshot) -> tuple[str, ...]:
@@ -123,7 +124,7 @@ def test_no_other_action_uses_force(action: Any) -> None:
     snapshot = calm()
     for target in action.list_targets(snapshot):
         try:
-            steps = action.make_plan(snapshot, target, action.parse_parameters({})).steps
+            steps = make_graded_plan(action, snapshot, target, action.parse_parameters({})).steps
         except PlanError:
             continue  # it needs a parameter that has no default
         for step in steps:

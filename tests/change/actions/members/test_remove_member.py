@@ -10,16 +10,17 @@ from console.change.operations.members.operations import Reconfigure
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.configuration import list_member_configs
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Health, MemberState, Snapshot, WriteConcern
 from tests.change.refusals import refusal, warned
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, primary_lost, with_member, with_members
 
 DEAD: dict[str, Any] = {"health": Health.DOWN, "state": MemberState.DOWN, "lag_s": None}
 
 
 def plan(snapshot: Snapshot, target: str = "db3") -> Plan:
-    return find_action("remove-member").make_plan(snapshot, target, {})
+    return make_graded_plan(find_action("remove-member"), snapshot, target, {})
 
 
 def test_one_reconfiguration_removes_it_and_the_rollback_restores_all_its_settings() -> None:

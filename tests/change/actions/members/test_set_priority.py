@@ -10,17 +10,18 @@ from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.refusals import refusal
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, primary_lost, with_member
 
 
 def plan(snapshot: Snapshot, target: str, priority: float) -> Plan:
     action = find_action("set-priority")
-    return action.make_plan(snapshot, target, action.parse_parameters({"priority": priority}))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters({"priority": priority}))
 
 
 def freeze(snapshot: Snapshot, target: str = "db2", **parameters: Any) -> Plan:
     action = find_action("freeze")
-    return action.make_plan(snapshot, target, action.parse_parameters(parameters))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters(parameters))
 
 
 def test_one_value_is_changed_and_rolled_back() -> None:
@@ -102,7 +103,7 @@ def test_the_rollback_of_a_freeze_ends_it() -> None:
 
 
 def test_an_unfreeze_has_no_rollback() -> None:
-    [step] = find_action("unfreeze").make_plan(calm(), "db2", {}).steps
+    [step] = make_graded_plan(find_action("unfreeze"), calm(), "db2", {}).steps
     assert (step.op, step.undo) == (Freeze("10.0.2.12:27017", 0), None)
     assert "freeze it again" in step.undo_note
 

@@ -10,15 +10,16 @@ from console.change.operations.members.election_proofs import HasNewPrimary, Pri
 from console.change.operations.members.operations import StepDown
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.values.freshness import MAX_OBSERVATION_AGE_S
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members
 
 
 def plan(snapshot: Snapshot, target: str = "") -> Plan:
     action = find_action("step-down")
-    return action.make_plan(snapshot, target, action.parse_parameters({}))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters({}))
 
 
 def refusal(made: Plan) -> str:

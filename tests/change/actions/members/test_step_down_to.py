@@ -15,13 +15,14 @@ from console.cluster.replication.successors import list_successors
 from console.cluster.snapshot import Snapshot
 from console.values.freshness import MAX_OBSERVATION_AGE_S
 from tests.change.refusals import refusal
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_member
 from tests.cluster.replica_sets import build_set
 
 
 def plan(snapshot: Snapshot, to: str = "db3", **parameters: Any) -> Plan:
     action = find_action("step-down")
-    return action.make_plan(snapshot, "", action.parse_parameters({"to": to, **parameters}))
+    return make_graded_plan(action, snapshot, "", action.parse_parameters({"to": to, **parameters}))
 
 
 def test_its_priority_is_raised_only_during_the_handover() -> None:

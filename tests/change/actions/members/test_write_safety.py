@@ -5,9 +5,10 @@ import pytest
 from console.change.planning.registry import find_action
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import ServiceState, Snapshot
 from tests.change.refusals import refusal, warned
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_member, with_node
 from tests.cluster.replica_sets import build_set, with_cut, with_default, with_locks, with_lost
 
@@ -16,7 +17,9 @@ STOPPING = ("stop", "restart", "resize")
 
 def plan(snapshot: Snapshot, name: str, target: str, **parameters: ParameterValue) -> Plan:
     action = find_action(name)
-    return action.make_plan(snapshot, target, action.parse_parameters({"cpus": 4} if name == "resize" else parameters))
+    return make_graded_plan(
+        action, snapshot, target, action.parse_parameters({"cpus": 4} if name == "resize" else parameters)
+    )
 
 
 @pytest.mark.parametrize("action", [*STOPPING, "remove-member"])

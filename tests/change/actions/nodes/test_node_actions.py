@@ -15,12 +15,13 @@ from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.sizing import compute_default_cache_bytes
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot
 from console.values.bytesize import ByteSize
 from console.values.freshness import MAX_OBSERVATION_AGE_S
 from tests.change.refusals import warned
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, unknown, with_member, with_node, with_pools
 from tests.cluster.replica_sets import build_set
 
@@ -30,7 +31,7 @@ GIB = 2**30
 def plan(snapshot: Snapshot, action: str, target: str, **given: Any) -> Plan:
     named = find_action(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    return named.make_plan(snapshot, target, named.parse_parameters(parameters))
+    return make_graded_plan(named, snapshot, target, named.parse_parameters(parameters))
 
 
 def refusal(made: Plan) -> str:

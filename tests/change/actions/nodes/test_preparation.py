@@ -14,7 +14,7 @@ from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.planner import make_plan
 from console.change.review.shown_plan import PLAN_EXPIRY_S, ShownPlan
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.simulation import simulate_member_added
+from console.cluster.prediction import simulate_member_added
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation

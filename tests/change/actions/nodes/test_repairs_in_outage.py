@@ -6,11 +6,12 @@ import pytest
 
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.simulation import simulate_server_in_maint
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.prediction import simulate_server_in_maint
 from console.cluster.snapshot import Health, ServiceState, Snapshot
 from console.cluster.snapshot.outcomes import Fault
 from console.values.reason import describe_timeout
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_node, with_pools, with_server
 
 
@@ -25,7 +26,7 @@ def make_outage(health: Health = Health.DOWN, check: Health = Health.UP) -> Snap
 
 def make_plan(snapshot: Snapshot, name: str, target: str) -> Plan:
     action = find_action(name)
-    return action.make_plan(snapshot, target, action.parse_parameters({}))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters({}))
 
 
 def test_a_started_server_will_serve_despite_its_earlier_errors() -> None:

@@ -10,10 +10,11 @@ from console.change.operations.nodes.proofs import MemberRejoined
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, PeerView, ReplicaSet, ServiceState, Snapshot
 from tests.change.actions.nodes.stopped_nodes import stopped
 from tests.change.refusals import refusal, warned
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import (
     calm,
     with_member,
@@ -26,7 +27,7 @@ from tests.cluster.pictures import (
 
 def plan(snapshot: Snapshot, target: str, **given: Any) -> Plan:
     action = find_action("start")
-    return action.make_plan(snapshot, target, action.parse_parameters(given))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters(given))
 
 
 @pytest.mark.parametrize(

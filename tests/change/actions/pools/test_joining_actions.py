@@ -17,8 +17,9 @@ from console.change.operations.pools.proofs import HasWeight
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Health, Snapshot
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import (
     calm,
     unknown,
@@ -35,7 +36,7 @@ PLACES = [("lb1", "app"), ("lb1", "web"), ("lb2", "app"), ("lb2", "web")]
 def plan(snapshot: Snapshot, action: str, target: str = "app2", **given: Any) -> Plan:
     named = find_action(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    made = named.make_plan(snapshot, target, named.parse_parameters(parameters))
+    made = make_graded_plan(named, snapshot, target, named.parse_parameters(parameters))
     return replace(made, checks=(*made.checks, *check_capabilities(snapshot, made, named.capabilities)))
 
 

@@ -9,15 +9,16 @@ from console.change.operations.pools.operations import SetAdminState
 from console.change.planning.registry import find_action
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlanError, Step
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Fault, Health, Snapshot
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_balancer, with_pools, with_server
 
 
 def plan(snapshot: Snapshot, action: str = "drain", target: str = "app2", **given: Any) -> Plan:
     named = find_action(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    return named.make_plan(snapshot, target, named.parse_parameters(parameters))
+    return make_graded_plan(named, snapshot, target, named.parse_parameters(parameters))
 
 
 def refusal(made: Plan) -> str:

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.change.runbook.error import RunbookError
 from console.change.runbook.execution import RunbookRun
 from console.change.values.plan import PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.sizing import GIB
 from plugins.memory.member_files import DEFAULT_DISK
 from tests.change.action_cases import complete

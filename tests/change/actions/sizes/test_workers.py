@@ -8,9 +8,10 @@ from msgspec.structs import replace
 from console.change.actions.sizes.checks import measure_memory_of_others
 from console.change.actions.sizes.resize import ACTION
 from console.change.actions.sizes.workers import check_memory_for_workers, list_worker_notes
-from console.cluster.fault_tolerance.simulation import replace_member
+from console.cluster.prediction import replace_member
 from console.cluster.sizing import GIB, MIB, MONGOD_OVERHEAD_BYTES
 from console.cluster.snapshot import Admin, Size
+from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_pools
 from tests.cluster.small_site import make_small_site
 
@@ -92,6 +93,6 @@ def test_a_live_change_of_workers_names_the_requests_in_flight(
 ) -> None:
     snapshot = with_pools(calm(), "app2", **changes)
     nodes = (replace(SERVER, can_resize_live=is_live) if node.name == "app2" else node for node in snapshot.nodes)
-    plan = ACTION.make_plan(replace(snapshot, nodes=tuple(nodes)), "app2", ACTION.parse_parameters(wanted))
+    plan = make_graded_plan(ACTION, replace(snapshot, nodes=tuple(nodes)), "app2", ACTION.parse_parameters(wanted))
     assert [check.result for check in plan.checks if "`maint app2` first" in check.fix] == ["warning"] * warnings
     assert sum("`maint app2` first" in note for note in plan.notes) == notes

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.failed_nodes import is_balancer_useless, is_member_lost, is_server_useless
+from console.cluster.site_model.failed_nodes import is_balancer_useless, is_member_lost, is_server_useless
 from console.cluster.snapshot import Fault, Health, Probe, ProbeFailure, ServiceState, SuccessState, Traffic
 from console.values.reason import describe_timeout
 from tests.cluster.pictures import calm, with_node

@@ -56,6 +56,8 @@ def fails_every_request(snapshot: Snapshot, server: AppServer, entry: PoolMember
     Requests that only wait may still succeed, unless the server fails its own health check too. While its
     program still answers, a second without a success may be chance, so the whole window counts.
     """
+    if not any(each.fault for each in server.entries):
+        return False
     faults, total = _observe_address(server, entry.address)
     if not faults or not (entry.fault or entry.traffic):  # without counters, its successes would not be seen
         return False
@@ -117,6 +119,15 @@ def is_member_lost(snapshot: Snapshot, member: Member) -> bool:
         refuses = classify(member.reason).code is ReasonCode.CONNECTION_REFUSED
         return is_outage and refuses and is_unreachable_by_all(member)
     return is_seen_up(primary) and is_unreachable_by_all(member)
+
+
+def may_be_recovering(name: str, snapshot: Snapshot) -> bool:
+    """A member whose service runs while its port is closed. After a restart, its recovery would begin again."""
+    member = snapshot.find_member(name)
+    node = snapshot.find_node(name)
+    if member is None or node is None:
+        return False
+    return node.service_state is ServiceState.RUNNING and classify(member.reason).code is ReasonCode.CONNECTION_REFUSED
 
 
 def is_balancer_useless(snapshot: Snapshot, balancer: Balancer) -> bool:

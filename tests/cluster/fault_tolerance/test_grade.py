@@ -2,17 +2,20 @@ from dataclasses import replace
 
 import pytest
 
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
-from console.cluster.fault_tolerance.simulation import (
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
+from console.cluster.prediction import (
     simulate_member_down,
+    simulate_node_stopped,
     simulate_server_added,
     simulate_server_in_maint,
     simulate_server_ready,
     simulate_server_removed,
     simulate_weight,
 )
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact
 from console.cluster.snapshot import Admin, BalancerFacts, Fault, Health, Member, Route, Severity, Traffic
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.pictures import (
     calm,
     draining,
@@ -109,7 +112,7 @@ def test_an_added_spare_server_is_counted() -> None:
     [spare] = before.spare_servers
     joined = simulate_server_added(before, replace(spare, entries=calm().app_servers[0].entries))
     assert ([s.name for s in joined.app_servers][-1], joined.spare_servers) == ("app4", ())
-    assert (joined.fault_tolerance.app_servers, measure_redundancy(joined).serving_weight_fraction) == (3, 1.0)
+    assert (measure_fault_tolerance(joined).app_servers, measure_redundancy(joined).serving_weight_fraction) == (3, 1.0)
 
 
 def test_a_removed_server_is_not_part_of_the_capacity() -> None:
@@ -127,20 +130,19 @@ def test_a_server_with_weight_zero_serves_no_clients(weight: int, serving: int, 
     assert (now.servers_up, now.serving_weight_fraction) == (serving, capacity)
 
 
-def test_a_predicted_snapshot_has_tolerated_losses_and_no_findings() -> None:
+def test_a_predicted_snapshot_has_no_findings() -> None:
     after = simulate_server_in_maint(draining(), "app1")
-    assert (after.fault_tolerance.app_servers, after.findings) == (0, ())
+    assert (measure_fault_tolerance(after).app_servers, after.findings) == (0, ())
     assert [f.severity for f in draining().findings] == [Severity.INFO]
     server = after.find_app_server("app1")
     assert server is not None
     assert server.admin_states == {Admin.MAINT}
 
 
-def test_an_unknown_state_is_never_safe() -> None:
-    for snapshot in (unknown(), empty()):
-        for tier in ("app", "replica_set"):
-            assert assess_impact(snapshot, snapshot, tier=tier).grade is SafetyGrade.UNSAFE
-        assert measure_redundancy(snapshot).servers_up == 0
+@pytest.mark.parametrize("name", ["app1", "db1"])
+def test_a_stop_in_an_unknown_state_is_never_safe(name: str) -> None:
+    assert assess_impact(unknown(), simulate_node_stopped(unknown(), name)).grade is SafetyGrade.UNSAFE
+    assert measure_redundancy(unknown()).servers_up == measure_redundancy(empty()).servers_up == 0
 
 
 def _renamed(number: int) -> Member:
@@ -168,7 +170,7 @@ def test_a_server_without_counted_answers_is_no_reserve_while_requests_fail(
     before = with_pools(before, "app1", fault=None)
     impact = assess_impact(before, simulate_server_in_maint(before, "app2"))
     assert impact.grade is grade
-    assert ("no answer of app3 has been counted yet" in impact.summary) is bool(failing_servers)
+    assert ("if app3 fails its requests (not measured yet)" in impact.summary) is bool(failing_servers)
 
 
 def test_errors_that_have_ended_do_not_make_a_returned_server_a_suspect() -> None:

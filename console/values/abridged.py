@@ -2,7 +2,7 @@
 
 from typing import Self
 
-from console.change.values.caveat import Caveat, CaveatCode
+from console.values.caveat import Caveat, CaveatCode
 
 
 class Abridged(Caveat):

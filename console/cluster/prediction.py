@@ -1,11 +1,10 @@
-"""The snapshot after an assumed change or loss; findings are not updated."""
+"""The snapshot after an assumed change or loss. It has no findings, and its "can lose" is not updated."""
 
 from collections.abc import Callable, Iterable, Set
 from typing import TypeVar
 
 from msgspec.structs import replace
 
-from console.cluster.fault_tolerance.redundancy import measure_fault_tolerance
 from console.cluster.replication.successors import predict_primary
 from console.cluster.snapshot import (
     Admin,
@@ -25,8 +24,10 @@ from console.cluster.snapshot import (
 PartT = TypeVar("PartT", AppServer, Balancer, Member, Node)
 
 
-def replace_named(parts: Iterable[PartT], name: str, **changes: object) -> tuple[PartT, ...]:
-    """The parts, with other values for the one of that name."""
+def replace_named(parts: tuple[PartT, ...], name: str, **changes: object) -> tuple[PartT, ...]:
+    """The parts, with other values for the one of that name. Without one it is the same tuple, which caches know."""
+    if all(part.name != name for part in parts):
+        return parts
     return tuple(replace(part, **changes) if part.name == name else part for part in parts)
 
 
@@ -61,30 +62,34 @@ def simulate_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
     """That server is in its pools and is counted."""
     others = tuple(other for other in snapshot.app_servers if other.name != server.name)
     spares = tuple(spare for spare in snapshot.spare_servers if spare.name != server.name)
-    return _update_tolerance(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
+    return _drop_findings(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
 
 
 def simulate_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
-    return _update_tolerance(replace(snapshot, app_servers=tuple(s for s in snapshot.app_servers if s.name != name)))
+    return _drop_findings(replace(snapshot, app_servers=tuple(s for s in snapshot.app_servers if s.name != name)))
 
 
 def simulate_member_down(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is down, and the others have held an election."""
     lost = snapshot.find_member(name)
-    remaining = simulate_member_absence(snapshot.replica_set, {lost.name} if lost else set())
-    return _update_tolerance(replace(snapshot, replica_set=remaining))
+    remaining = simulate_member_absence(snapshot.replica_set, {lost.name}) if lost else snapshot.replica_set
+    return _drop_findings(replace(snapshot, replica_set=remaining))
 
 
 def simulate_node_started(snapshot: Snapshot, name: str) -> Snapshot:
     """The service of that node runs: a server is healthy, a member has caught up, a load balancer answers."""
-    member = snapshot.find_member(name)
-    nodes = replace_named(snapshot.nodes, name, service_state=ServiceState.RUNNING)
-    balancers = replace_named(snapshot.balancers, name, health=Health.UP, reason="")
-    servers = (_make_healthy(server) if server.name == name else server for server in snapshot.app_servers)
-    members = (_make_caught_up(m, snapshot.replica_set) if m is member else m for m in snapshot.replica_set.members)
-    replica_set = simulate_election(replace(snapshot.replica_set, members=tuple(members)))
-    changed = replace(snapshot, nodes=nodes, balancers=balancers, app_servers=tuple(servers), replica_set=replica_set)
-    return _update_tolerance(_mark_entries_known(changed, name, known=True))
+    snapshot = replace(snapshot, nodes=replace_named(snapshot.nodes, name, service_state=ServiceState.RUNNING))
+    if snapshot.find_balancer(name):
+        balancers = tuple(_make_running(each) if each.name == name else each for each in snapshot.balancers)
+        snapshot = _mark_entries_known(replace(snapshot, balancers=balancers), name, known=True)
+    if snapshot.find_app_server(name):
+        servers = tuple(_make_healthy(server) if server.name == name else server for server in snapshot.app_servers)
+        snapshot = replace(snapshot, app_servers=servers)
+    if member := snapshot.find_member(name):
+        replica_set = snapshot.replica_set
+        members = tuple(make_caught_up(m, replica_set) if m is member else m for m in replica_set.members)
+        snapshot = replace(snapshot, replica_set=simulate_election(replace(replica_set, members=members)))
+    return _drop_findings(snapshot)
 
 
 def simulate_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
@@ -138,14 +143,14 @@ def _with_entries(snapshot: Snapshot, name: str, change: Callable[[PoolMember], 
         replace(server, entries=tuple(map(change, server.entries))) if server.name == name else server
         for server in snapshot.app_servers
     )
-    return _update_tolerance(replace(snapshot, app_servers=servers))
+    return _drop_findings(replace(snapshot, app_servers=servers))
 
 
 def _with_members(snapshot: Snapshot, members: Iterable[Member]) -> Snapshot:
     listed = tuple(members)
     votes = sum(member.voting for member in listed)
     replica_set = replace(snapshot.replica_set, members=listed, votes=votes, majority=votes // 2 + 1)
-    return _update_tolerance(replace(snapshot, replica_set=simulate_election(replica_set)))
+    return _drop_findings(replace(snapshot, replica_set=simulate_election(replica_set)))
 
 
 def _make_healthy(server: AppServer) -> AppServer:
@@ -157,8 +162,19 @@ def _make_healthy(server: AppServer) -> AppServer:
     return replace(server, health=Health.UP, reason="", entries=entries)
 
 
+def _make_running(balancer: Balancer) -> Balancer:
+    """The checks with which its host follows a load balancer that was down pass again."""
+    host = balancer.failover
+    if host and balancer.health is not Health.UP:
+        passing = {"can_become_master": True, "effective_priority": None, "failing_checks": ()}
+        host = replace(host, routers=tuple(replace(router, **passing) for router in host.routers))
+    return replace(balancer, health=Health.UP, reason="", failover=host)
+
+
 def _mark_entries_known(snapshot: Snapshot, balancer: str, *, known: bool) -> Snapshot:
     """The pool entries of a load balancer count only while it answers."""
+    if not snapshot.find_balancer(balancer):
+        return snapshot
 
     def mark(entry: PoolMember) -> PoolMember:
         return replace(entry, known=known) if entry.balancer == balancer else entry
@@ -167,7 +183,8 @@ def _mark_entries_known(snapshot: Snapshot, balancer: str, *, known: bool) -> Sn
     return replace(snapshot, app_servers=tuple(servers))
 
 
-def _make_caught_up(member: Member, replica_set: ReplicaSet) -> Member:
+def make_caught_up(member: Member, replica_set: ReplicaSet) -> Member:
+    """That member when it runs, and has all writes."""
     if member.up:
         return member
     state = MemberState.ARBITER if member.arbiter else MemberState.SECONDARY
@@ -198,8 +215,8 @@ def _make_down(member: Member) -> Member:
     )
 
 
-def _update_tolerance(snapshot: Snapshot) -> Snapshot:
-    return replace(snapshot, fault_tolerance=measure_fault_tolerance(snapshot), findings=())
+def _drop_findings(snapshot: Snapshot) -> Snapshot:
+    return replace(snapshot, findings=())
 
 
 def simulate_new_primary(replica_set: ReplicaSet, address: str) -> ReplicaSet:

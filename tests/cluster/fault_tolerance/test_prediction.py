@@ -2,8 +2,10 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.fault_tolerance.redundancy import count_serving_servers, measure_redundancy
-from console.cluster.fault_tolerance.simulation import (
+from console.cluster.fault_tolerance.absence import check_oplog_window
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.fault_tolerance.redundancy import measure_redundancy
+from console.cluster.prediction import (
     simulate_member_added,
     simulate_member_down,
     simulate_member_removed,
@@ -12,8 +14,9 @@ from console.cluster.fault_tolerance.simulation import (
     simulate_server_removed,
     simulate_weight,
 )
-from console.cluster.fault_tolerance.whatif import SafetyGrade, assess_impact, check_oplog_window
 from console.cluster.snapshot import AppServer, Member, MemberState, Snapshot, SpareMember
+from console.cluster.verdict.topology import list_failure_domains
+from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.fault_tolerance.predictions import with_spare_in_service
 from tests.cluster.pictures import calm, empty, with_member, with_members
 
@@ -85,10 +88,14 @@ def test_a_member_with_priority_0_cannot_be_primary() -> None:
 
 
 def test_a_lost_domain_includes_its_servers_and_balancers() -> None:
-    assert [count_serving_servers(calm(), without=domain) for domain in ("", "rack-a", "rack-d")] == [3, 2, 3]
-    assert count_serving_servers(_one_rack(calm()), without="rack-a") == 0
+    def count_left(snapshot: Snapshot, domain: str) -> str:
+        [lost] = (each for each in list_failure_domains(snapshot) if each.name == domain)
+        return lost.summary.split(": ")[1][:6]
+
+    assert count_left(calm(), "rack-a") == "2 of 3"
+    assert count_left(_one_rack(calm()), "rack-a") == "0 of 3"
     whole = replace(calm(), balancers=tuple(replace(b, domain="rack-d") for b in calm().balancers))
-    assert count_serving_servers(whole, without="rack-d") == 0
+    assert count_left(whole, "rack-d") == "0 of 3"
 
 
 def test_a_change_that_makes_a_domain_critical_is_not_safe() -> None:

@@ -1,0 +1,171 @@
+"""Puts into words what each tier would do after a loss. The model of the site decides whether clients are served."""
+
+from collections.abc import Iterator, Sequence, Set
+from functools import partial
+from typing import Literal
+
+from msgspec.structs import replace
+
+from console.cluster.fault_tolerance.database_takeover import find_cut_off_servers, list_next_primaries
+from console.cluster.fault_tolerance.redundancy import count_serving_servers, describe_votes
+from console.cluster.replication.database_access import name_servers
+from console.cluster.replication.elections import ELECTION_DURATION_S
+from console.cluster.replication.quorum import measure_quorum
+from console.cluster.routing.virtual_addresses import find_failover_status
+from console.cluster.site_model.entrances import Entrance
+from console.cluster.site_model.readings import State
+from console.cluster.site_model.site import Service, Site, read_site
+from console.cluster.site_model.worlds import find_best_world, list_worst_worlds
+from console.cluster.snapshot import Snapshot, SuccessState
+from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.text import inflect, join_names, pluralize
+from console.values.immutable import Immutable
+
+MISSED_ANNOUNCEMENTS = 4
+"""A standby waits for three announcements of the holder, and for up to one more if its priority is low (RFC 5798)."""
+ACCESS_FIX = "correct the connection string, or the paths to the members"
+UNKNOWN = "unknown"
+
+
+class Takeover(Immutable):
+    """What one tier would do after a loss."""
+
+    succeeds: bool | None
+    detail: str
+    effect: str = ""
+    """What clients would get if it does not succeed."""
+    fix: str = ""
+    successors: tuple[str, ...] = ()
+    """The load balancers that would get the clients, or the members of which one would become Primary."""
+    paused_service: Literal["", "requests", "writes"] = ""
+    pause_s: float = 0.0
+    """As expected from the settings."""
+    role: str = ""
+    """That of the nodes which would take over; empty if it is about none in particular."""
+    service: Literal["", "requests", "writes"] = ""
+    """What it decides about; empty: both."""
+
+
+def predict_takeovers(snapshot: Snapshot, lost: Set[str]) -> Iterator[Takeover]:
+    """Those of the tiers that the loss of these machines concerns."""
+    site = read_site(snapshot)
+    worlds = (*list_worst_worlds(site), find_best_world(site))
+    services = [site.serve({**world, **dict.fromkeys(lost, State.DOWN)}) for world in worlds]
+    yield from (replace(takeover, service="requests") for takeover in _predict_requests(site, lost, services))
+    yield from (replace(takeover, service="writes") for takeover in _predict_writes(site, lost, services))
+
+
+def describe_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> str:
+    """Which servers would lose the database, and why; empty if none is known to."""
+    faults = find_cut_off_servers(snapshot, lost)
+    return "; ".join(f"{name_servers(servers)} {fault}" for fault, servers in faults.items())
+
+
+def _predict_requests(site: Site, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:
+    snapshot = site.snapshot
+    if not (snapshot.balancers or snapshot.app_servers):
+        return
+    if not count_serving_servers(snapshot) or snapshot.availability.requests.result is SuccessState.NO:
+        yield Takeover(None, "requests are not known to succeed now", UNKNOWN)
+        return
+    for entrance in site.entrances:
+        if takeover := _predict_entrance(site, entrance, lost, services):
+            yield replace(takeover, role="balancer")
+    if reached := [service for service in services if not service.closed_addresses]:
+        yield from (replace(takeover, role="app") for takeover in _predict_servers(snapshot, lost, reached))
+
+
+def _predict_entrance(site: Site, entrance: Entrance, lost: Set[str], services: Sequence[Service]) -> Takeover | None:
+    """None if its clients stay where they are."""
+    address = entrance.address
+    results = {address not in service.closed_addresses for service in services}
+    unread = [name for name in entrance.balancers if name not in lost and site.balancers[name].state is State.UNKNOWN]
+    if address and not entrance.is_holder_known:
+        return Takeover(None, f"the holder of {address} is unknown", UNKNOWN)
+    if len(results) > 1:
+        return Takeover(None, f"it depends on {join_names(unread)}, which cannot be read", UNKNOWN)
+    fronts = services[0].fronts[address]
+    if results == {False}:
+        return _explain_closed_entrance(site, entrance, lost, fronts)
+    if lost.isdisjoint(entrance.holders if address else entrance.list_fronts(partial(site.get_balancer_state, {}))):
+        return None
+    if not address:
+        effect = f"clients must switch to {join_names(fronts, 'or')}"
+        return Takeover(None, "the cluster file has no virtual address", effect, successors=fronts)
+    hosts = filter(None, (find_failover_status(site.snapshot, name) for name in fronts))
+    routers = filter(None, (host.find_router(address) for host in hosts))
+    pause_s = MISSED_ANNOUNCEMENTS * max((router.advertisement_interval_s for router in routers), default=1.0)
+    detail = f"{join_names(fronts, 'or')} takes {address}, and open connections break"
+    return Takeover(True, detail, successors=fronts, paused_service="requests", pause_s=pause_s)
+
+
+def _explain_closed_entrance(site: Site, entrance: Entrance, lost: Set[str], fronts: Sequence[str]) -> Takeover:
+    address = entrance.address
+    if not address:
+        return Takeover(False, "no other load balancer works", "site down", "add or repair a load balancer elsewhere")
+    if failing := [name for name in fronts if site.balancers[name].state is not State.WORKS]:
+        if lost.isdisjoint(entrance.holders):
+            return Takeover(None, "requests are not known to succeed now", UNKNOWN)
+        return Takeover(False, f"clients would fail on {failing[0]}", "site down", f"repair {failing[0]}")
+    names = (name for name in entrance.balancers if name not in lost)
+    if others := list(filter(None, (find_failover_status(site.snapshot, name) for name in names))):
+        detail = f"{join_names(host.node for host in others)} would not take the address {address}"
+        return Takeover(False, detail, "site down", _suggest_joining_election(others[0], address))
+    return Takeover(False, f"no other load balancer has {address}", "site down", "add a load balancer elsewhere")
+
+
+def _suggest_joining_election(host: FailoverStatus, address: str) -> str:
+    if not host.is_running:
+        return f"run `start {host.node}`"
+    if not host.find_router(address):
+        return f"add {address} to the configuration of {host.title}"
+    return f"repair what {host.title} tracks"
+
+
+def _predict_servers(snapshot: Snapshot, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:
+    """`services` are those of the worlds in which clients reach a load balancer."""
+    pools = [pool for service in services for pool in service.pools]
+    empty = {pool.backend for pool in pools if not pool.working}
+    for backend in sorted(empty):
+        own = [pool for pool in pools if pool.backend == backend]
+        if all(pool.success_ratio == 1 or pool.working for pool in own):
+            backups = join_names(name for pool in own for name in pool.backups)
+            yield Takeover(True, f"the backup {backups} takes over {backend}")
+        elif any(backend not in service.stopped_backends for service in services):
+            yield Takeover(None, f"the other servers of {backend} cannot be read", UNKNOWN)
+        else:
+            yield Takeover(False, f"no server is left in {backend}", "site down", "add or repair a server elsewhere")
+    if pools and not empty and any(server and server.is_serving for server in map(snapshot.find_app_server, lost)):
+        count = min(len(pool.working) for pool in pools)
+        servers = f"{pluralize(count, 'server')} {inflect(count, 'stays', 'stay')} in service"
+        yield Takeover(True, f"{servers}, and some requests can fail until the loss is noticed")
+
+
+def _predict_writes(site: Site, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:
+    replica_set = site.snapshot.replica_set
+    if not replica_set.members:
+        return
+    if replica_set.primary is None or not measure_quorum(replica_set).can_write:
+        yield Takeover(None, "writes are not known to succeed now", UNKNOWN)
+    elif not lost.isdisjoint(site.members):
+        yield replace(_predict_election(site, replica_set.primary.name, lost, services), role="member")
+
+
+def _predict_election(site: Site, primary: str, lost: Set[str], services: Sequence[Service]) -> Takeover:
+    snapshot = site.snapshot
+    replica_set = snapshot.replica_set
+    worst = services[0]
+    if worst.stopped_writes and worst.quorum:
+        if not all(service.stopped_writes for service in services):
+            unread = (name for name, each in site.members.items() if each.state is State.UNKNOWN and name not in lost)
+            return Takeover(None, f"it depends on {join_names(unread)}, which cannot be read", UNKNOWN)
+        votes = describe_votes(snapshot, worst.quorum)
+        return Takeover(False, votes, "writes stop", "add or repair a member elsewhere")
+    if faults := describe_cut_off_servers(snapshot, lost):
+        return Takeover(False, faults, "requests fail", ACCESS_FIX)
+    names = tuple(member.name for member in list_next_primaries(replica_set, lost))
+    if names == (primary,):
+        return Takeover(True, f"{primary} stays Primary", successors=names)
+    pause_s = replica_set.election_timeout_s + ELECTION_DURATION_S
+    detail = f"{join_names(names, 'or')} becomes Primary"
+    return Takeover(True, detail, successors=names, paused_service="writes", pause_s=pause_s)

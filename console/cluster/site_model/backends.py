@@ -1,0 +1,115 @@
+"""What the clients of one backend get from its servers in a world."""
+
+from collections.abc import Iterable
+from functools import reduce
+from operator import or_
+from typing import NamedTuple
+
+from console.cluster.routing.serving import BackendKey
+from console.cluster.site_model.readings import State, World
+from console.cluster.site_model.servers import Route, ServerGroup
+from console.cluster.snapshot import Snapshot
+from console.values.immutable import Immutable
+
+RoutesByBackend = dict[str, list[tuple[ServerGroup, Route]]]
+FAILED_CHECKS = "a failed health check"
+"""In a world, this name stands for all routes that fail their check or their requests, although their servers work."""
+
+
+class Pool(Immutable, kw_only=True):
+    """What the clients of one backend get from one load balancer."""
+
+    balancer: str
+    """Empty if none gets these clients."""
+    backend: str
+    success_ratio: float = 0.0
+    working: frozenset[str] = frozenset()
+    """The regular servers that answer them, with room for more."""
+    failing: frozenset[str] = frozenset()
+    """The servers that get their requests, and fail them."""
+    backups: frozenset[str] = frozenset()
+    """The backups that work, whether or not they are needed."""
+
+
+class Backends:
+    """Those of all load balancers."""
+
+    def __init__(self, snapshot: Snapshot, groups: Iterable[ServerGroup]) -> None:
+        self._routes = _index_routes(snapshot, groups)
+
+    def has_servers(self, balancer: str) -> bool:
+        return balancer in self._routes
+
+    def list_names(self, balancer: str) -> Iterable[str]:
+        return self._get_routes(balancer).keys()
+
+    def serve(self, world: World, key: BackendKey) -> Pool:
+        """What the clients of one backend would get if they came through this load balancer, and it worked."""
+        balancer, backend = key
+        do_checks_pass = world.get(FAILED_CHECKS) is State.WORKS
+        shares = [
+            _divide_clients(group, route, world)
+            for group, route in self._get_routes(balancer).get(backend, ())
+            if route.is_enabled and (do_checks_pass or not route.fails_check)
+        ]
+        regular = [share for share in shares if not share.route.is_backup]
+        backups = [share for share in shares if share.route.is_backup]
+        used = regular if any(share.working or share.failing for share in regular) else backups
+        working_weight = sum(share.route.weight * len(share.working) for share in used)
+        failing_weight = sum(share.route.weight * len(share.failing) for share in used)
+        return Pool(
+            balancer=balancer,
+            backend=backend,
+            success_ratio=working_weight / max(1, working_weight + failing_weight),
+            working=_unite(share.working for share in regular if not share.route.is_full),
+            failing=_unite(share.failing for share in used),
+            backups=_unite(share.working for share in backups),
+        )
+
+    def _get_routes(self, balancer: str) -> RoutesByBackend:
+        """A load balancer that was never read probably has the servers of its peers."""
+        return self._routes.get(balancer) or max(self._routes.values(), key=len, default={})
+
+
+def _index_routes(snapshot: Snapshot, groups: Iterable[ServerGroup]) -> dict[str, RoutesByBackend]:
+    """By load balancer. A backend without any server counts if it has some on another load balancer."""
+    routes: dict[str, RoutesByBackend] = {}
+    for group in groups:
+        for route in group.routes:
+            balancer, backend = route.backend
+            routes.setdefault(balancer, {}).setdefault(backend, []).append((group, route))
+    used = {backend for own in routes.values() for backend in own}
+    for each in (each for each in snapshot.balancers if each.name in routes):
+        for backend in sorted(used.intersection(each.backend_names)):
+            routes[each.name].setdefault(backend, [])
+    return routes
+
+
+class _Share(NamedTuple):
+    """The servers of one group that get clients on one route."""
+
+    route: Route
+    working: frozenset[str]
+    failing: frozenset[str]
+
+
+def _divide_clients(group: ServerGroup, route: Route, world: World) -> _Share:
+    working = _select(group, State.WORKS, world)
+    failing = _select(group, State.FAILING, world)
+    if route.is_failing and world.get(FAILED_CHECKS) is not State.WORKS:
+        return _Share(route, frozenset(), working | failing)
+    return _Share(route, working, failing)
+
+
+def _select(group: ServerGroup, state: State, world: World) -> frozenset[str]:
+    """The servers of a group that have this state in a world."""
+    if group.reading.possible_states[0] is not state:
+        return frozenset(name for name in world if world[name] is state and name in group.names)
+    others = [name for name in world if world[name] is not state and name in group.names]
+    return group.names.difference(others) if others else group.names
+
+
+def _unite(sets: Iterable[frozenset[str]]) -> frozenset[str]:
+    """A single set is not copied."""
+    filled = [names for names in sets if names]
+    return reduce(or_, filled) if filled else frozenset()

@@ -1,0 +1,229 @@
+"""Gives each node one state. Nothing else in the model interprets health checks, counters or services.
+
+Invariant: a node works only if it is seen to work. What cannot be seen is unknown, with the states that it may have.
+
+Example: app2 does not answer this console, but passes the checks of the load balancers. It is unknown: it probably
+works, and it may be down.
+"""
+
+from collections.abc import Mapping
+from enum import Enum, auto
+
+from console.cluster.availability.requests import has_failing_client_probe
+from console.cluster.routing.balancer_clients import has_clients
+from console.cluster.routing.serving import count_serving_by_backend, find_fault, group_by_backend
+from console.cluster.routing.virtual_addresses import find_client_fault, is_silent_unlike_peers
+from console.cluster.site_model.failed_nodes import (
+    MIN_FAILED_REQUESTS,
+    answers_only_errors,
+    is_balancer_useless,
+    is_health_check_unanswered,
+    is_member_lost,
+    may_be_recovering,
+)
+from console.cluster.snapshot import (
+    AppServer,
+    Balancer,
+    Fault,
+    Health,
+    Member,
+    PoolMember,
+    ProbeFailure,
+    ServiceState,
+    Snapshot,
+    SuccessState,
+)
+from console.cluster.snapshot.failover import FailoverStatus
+from console.cluster.snapshot.services import is_service_stopped
+from console.values.identity_cache import cache_by_identity
+from console.values.immutable import Immutable
+from console.values.reason import CONNECTION_FAILURES, ReasonCode, classify
+
+MIN_TESTING_TIME_S = 20.0
+"""After this time, a console knows as much about a quiet server as one that has always been open."""
+MIN_SUSPECT_ERROR_RATIO = 0.01
+"""Of all requests since the start of the load balancer. Fewer errors are usually those of a short fault long ago."""
+
+
+class State(Enum):
+    """What a node does for clients."""
+
+    WORKS = auto()
+    FAILING = auto()
+    """It keeps its clients, and fails them. A member is locked, so it stores no writes. It may recover by itself."""
+    DOWN = auto()
+    """Its clients go elsewhere. It may recover by itself."""
+    STOPPED = auto()
+    """Its service does not run, so only an operator brings it back."""
+    UNKNOWN = auto()
+
+
+World = Mapping[str, State]
+"""A state for some nodes, in all their roles. Every other node has its likeliest one."""
+
+
+class Reading(Immutable):
+    """What is known about one node."""
+
+    possible_states: tuple[State, ...]
+    """The likeliest first; exactly one, unless the node is unknown."""
+    is_lost: bool = False
+    """It is proved to be of no use to any client now. For a server, each of its routes says that."""
+    is_waiting: bool = False
+    """It needs no repair: a member that is starting, or a server that may only lack the database."""
+
+    @property
+    def state(self) -> State:
+        return self.possible_states[0] if len(self.possible_states) == 1 else State.UNKNOWN
+
+
+WORKING = Reading((State.WORKS,))
+STOPPED = Reading((State.STOPPED,), is_lost=True)
+PROBABLY_WORKING = Reading((State.WORKS, State.DOWN))
+PROBABLY_DOWN = Reading((State.DOWN, State.WORKS))
+
+
+def read_node(snapshot: Snapshot, node: AppServer | Balancer | Member) -> Reading:
+    """The state of a node in one of its roles."""
+    if isinstance(node, AppServer):
+        return _read_server(snapshot, node)
+    if node.health is not Health.UP and is_stopped(snapshot, node.name):
+        return STOPPED
+    return _read_member(snapshot, node) if isinstance(node, Member) else _read_balancer(snapshot, node)
+
+
+def is_stopped(snapshot: Snapshot, name: str) -> bool:
+    """Whether the service of this node, or a part of it, needs a start."""
+    node = snapshot.find_node(name)
+    return node is not None and (node.service_state is ServiceState.PARTIAL or is_service_stopped(snapshot.nodes, node))
+
+
+def list_failing_backends(server: AppServer) -> set[str]:
+    """The backends in which it fails requests. A standby has no traffic, so what its peers count applies there too."""
+    return {entry.backend for entry in server.known_pool_entries if find_fault(server, entry)}
+
+
+@cache_by_identity
+def list_untested_servers(snapshot: Snapshot) -> set[str]:
+    """The servers that seem to work, but may fail their requests, because no success of theirs was counted yet.
+
+    Either their backend fails and they have only just returned to it. Or this console has only just started, has no
+    probe, and they have failed far more requests than their peers since their load balancer started.
+    """
+    names = set()
+    for (balancer_name, backend), pool in group_by_backend(snapshot).items():
+        balancer = snapshot.find_balancer(balancer_name)
+        route = balancer.facts.find_backend(backend) if balancer else None
+        if route and route.fault is Fault.ERRORS and route.traffic and not route.traffic.is_recovering:
+            names |= {server.name for server, entry in pool if _has_just_returned(entry)}
+        if not snapshot.probes and not (route and route.traffic and route.traffic.window_s >= MIN_TESTING_TIME_S):
+            usual_errors = min((entry.errors or 0 for _, entry in pool if entry.serving), default=0)
+            names |= {server.name for server, entry in pool if _has_unexplained_errors(entry, usual_errors)}
+    return names
+
+
+def _has_just_returned(entry: PoolMember) -> bool:
+    traffic = entry.traffic
+    return entry.serving and traffic is not None and traffic.needs_more_readings and not traffic.attempts
+
+
+def _has_unexplained_errors(entry: PoolMember, usual_errors: int) -> bool:
+    """Old errors are explained by a success since then."""
+    errors = entry.errors or 0
+    are_many = errors >= max(2 * usual_errors + MIN_FAILED_REQUESTS, MIN_SUSPECT_ERROR_RATIO * (entry.requests or 0))
+    return are_many and entry.serving and not (entry.traffic and entry.traffic.succeeded)
+
+
+def _read_server(snapshot: Snapshot, server: AppServer) -> Reading:
+    failing_backends = list_failing_backends(server)
+    if server.health is Health.UP and not failing_backends:
+        return WORKING
+    entries = server.known_pool_entries
+    if server.health is Health.UP and failing_backends < {entry.backend for entry in entries}:
+        return WORKING  # its routes have the fault
+
+    lacks_database = bool(snapshot.replica_set.members) and not snapshot.replica_set.has_primary
+    is_waiting = lacks_database and _is_seen_to_run(snapshot, server)
+    # The web server in front of a stopped application can still pass the checks, and answer with errors.
+    if server.health is Health.UP or any(entry.serving and entry.backend in failing_backends for entry in entries):
+        return Reading((State.FAILING,), is_waiting=is_waiting)
+    if is_stopped(snapshot, server.name):
+        return STOPPED
+    checks = {entry.check for entry in entries if entry.checked}
+    if server.health is Health.DOWN or checks == {Health.DOWN}:
+        return Reading((State.DOWN,), is_waiting=is_waiting)
+    is_reached = any(entry.serving and entry.check is Health.UP for entry in entries)
+    return PROBABLY_DOWN if is_health_check_unanswered(server) and not is_reached else PROBABLY_WORKING
+
+
+def _is_seen_to_run(snapshot: Snapshot, server: AppServer) -> bool:
+    """Whether it answers this console or its clients. An error is an answer too."""
+    has_answered = any(answers_only_errors(snapshot, server, entry.address) for entry in server.known_pool_entries)
+    return (has_answered or not is_health_check_unanswered(server)) and not is_stopped(snapshot, server.name)
+
+
+def _read_member(snapshot: Snapshot, member: Member) -> Reading:
+    if member.health is Health.UP:
+        return Reading((State.FAILING,)) if member.backup_lock else WORKING
+    if may_be_recovering(member.name, snapshot):
+        return Reading((State.DOWN,), is_lost=is_member_lost(snapshot, member), is_waiting=True)
+    if is_member_lost(snapshot, member):
+        return Reading((State.DOWN,), is_lost=True)
+    running = State.FAILING if member.had_backup_lock else State.WORKS
+    if any(view.health is Health.UP for _, view in member.seen_by):
+        return Reading((running, State.DOWN))
+    if member.health is Health.DOWN:
+        return Reading((State.DOWN,))
+    return Reading((State.DOWN, running) if _gives_no_answer(member) else (running, State.DOWN))
+
+
+def _read_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
+    host = balancer.failover
+    if balancer.health is Health.UNKNOWN:
+        return _guess_balancer(snapshot, balancer)
+    is_lost = is_balancer_useless(snapshot, balancer)
+    if balancer.health is Health.DOWN:
+        return Reading((State.FAILING if host and host.is_known else State.DOWN,), is_lost)
+    if not balancer.accepts_clients or (host and _has_own_client_fault(snapshot, host)):
+        return Reading((State.FAILING,), is_lost)
+    is_election_unknown = host and (host.reason or not host.is_known)
+    if is_election_unknown and has_clients(snapshot, balancer) is False:
+        return Reading((State.WORKS, State.DOWN), is_lost)
+    return Reading((State.WORKS,), is_lost)
+
+
+def _has_own_client_fault(snapshot: Snapshot, host: FailoverStatus) -> bool:
+    """Whether clients fail on this load balancer. Its errors are not its own while a backend there has no server."""
+    if host.drops_packets and not host.held_addresses:
+        return True
+    if not (fault := find_client_fault(snapshot, host)):
+        return False
+    is_unanswered = host.drops_packets or classify(fault).code in (ReasonCode.TLS, *CONNECTION_FAILURES)
+    has_servers = all(count for (name, _), count in count_serving_by_backend(snapshot).items() if name == host.node)
+    return has_servers or is_unanswered or is_silent_unlike_peers(snapshot, host.node)
+
+
+def _guess_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
+    """The states of one that cannot be read. It may hang with its virtual address, unless its whole host is silent."""
+    host = balancer.failover
+    faults: tuple[State, ...] = (State.DOWN,)
+    if host and host.is_known:
+        faults = (State.FAILING,)
+    elif host and has_clients(snapshot, balancer) is not False:
+        faults = (State.DOWN, State.FAILING)
+    node = snapshot.find_node(balancer.name)
+    does_host_answer = (node is not None and node.health is Health.UP) or not _gives_no_answer(balancer)
+    may_have_answered = has_clients(snapshot, balancer) is not False and _is_site_reached(snapshot, balancer)
+    if may_have_answered or (does_host_answer and not has_failing_client_probe(balancer.name, snapshot)):
+        return Reading((State.WORKS, *faults))
+    return Reading((*faults, State.WORKS))
+
+
+def _is_site_reached(snapshot: Snapshot, balancer: Balancer) -> bool:
+    """Whether a probe that may lead to this load balancer gets an answer. An error is an answer too."""
+    probes = (probe for probe in snapshot.probes if probe.balancer in ("", balancer.name))
+    return any(probe.result is SuccessState.YES or probe.failure is ProbeFailure.ERROR for probe in probes)
+
+
+def _gives_no_answer(node: Balancer | Member) -> bool:
+    return classify(node.reason).code in (ReasonCode.NO_ANSWER, ReasonCode.OTHER, ReasonCode.TUNNEL_LOST)

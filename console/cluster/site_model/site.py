@@ -1,0 +1,152 @@
+"""The site as far as it decides whether clients are served, and the one function that says what they get.
+
+Example: db1 is off, an operator has stopped db2, and db3 gives no answer. No world has writes. With db2 started, the
+world in which db3 works has them.
+"""
+
+from collections.abc import Iterator, Mapping
+from functools import cached_property, partial
+from statistics import fmean
+
+from console.cluster.replication.quorum import Quorum, measure_quorum
+from console.cluster.site_model.backends import Backends, Pool
+from console.cluster.site_model.entrances import UNLISTED_BALANCER, Entrance, list_entrances
+from console.cluster.site_model.members import elect
+from console.cluster.site_model.readings import Reading, State, World, read_node
+from console.cluster.site_model.servers import ServerGroup, group_servers
+from console.cluster.snapshot import Health, Snapshot
+from console.values.identity_cache import cache_by_identity
+
+WRITES = "writes"
+MAJORITY_WRITES = "majority writes"
+
+
+@cache_by_identity
+def read_site(snapshot: Snapshot) -> "Site":
+    return Site(snapshot)
+
+
+class Site:
+    """The model of an observed or a predicted snapshot. Each tier is read when it is first needed."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self.snapshot = snapshot
+        self._quorums: dict[tuple[State, ...], Quorum] = {}
+
+    def serve(self, world: World) -> "Service":
+        """What clients get in this world."""
+        return Service(self, world)
+
+    @cached_property
+    def members(self) -> dict[str, Reading]:
+        return {m.name: read_node(self.snapshot, m) for m in self.snapshot.replica_set.members if m.configured}
+
+    @cached_property
+    def balancers(self) -> dict[str, Reading]:
+        readings = {balancer.name: read_node(self.snapshot, balancer) for balancer in self.snapshot.balancers}
+        if any(UNLISTED_BALANCER in entrance.holders for entrance in self.entrances):
+            readings[UNLISTED_BALANCER] = Reading((State.WORKS, State.FAILING))
+        return readings
+
+    @cached_property
+    def server_groups(self) -> list[ServerGroup]:
+        return group_servers(self.snapshot)
+
+    @cached_property
+    def servers(self) -> Mapping[str, Reading]:
+        return {name: group.reading for group in self.server_groups for name in group.names}
+
+    @cached_property
+    def stopped_servers(self) -> set[str]:
+        return {name for group in self.server_groups if group.reading.state is State.STOPPED for name in group.names}
+
+    @cached_property
+    def backends(self) -> Backends:
+        return Backends(self.snapshot, self.server_groups)
+
+    @cached_property
+    def entrances(self) -> list[Entrance]:
+        balancers = self.snapshot.balancers
+        used = [each for each in balancers if self.backends.has_servers(each.name) or each.health is not Health.UP]
+        return list(list_entrances(self.snapshot, tuple(each.name for each in used or balancers)))
+
+    def get_balancer_state(self, world: World, name: str) -> State:
+        return world.get(name) or self.balancers[name].possible_states[0]
+
+    def measure_quorum(self, world: World) -> Quorum:
+        states = {name: world.get(name) or reading.possible_states[0] for name, reading in self.members.items()}
+        observed = self.snapshot.replica_set
+        if observed.primary and all(states[name] is each.state is State.WORKS for name, each in self.members.items()):
+            return measure_quorum(observed)
+        if (key := tuple(states.values())) not in self._quorums:
+            self._quorums[key] = elect(observed, states)
+        return self._quorums[key]
+
+
+class Service:
+    """What clients get in one world, once elections and health checks have settled.
+
+    The path of the requests and the replica set are judged separately, so one outage never hides another.
+    """
+
+    def __init__(self, site: Site, world: World) -> None:
+        self._site = site
+        self._world = world
+        self._get_state = partial(site.get_balancer_state, world)
+
+    @cached_property
+    def fronts(self) -> Mapping[str, tuple[str, ...]]:
+        """The load balancers that get the clients, by virtual address."""
+        return {entrance.address: entrance.list_fronts(self._get_state) for entrance in self._site.entrances}
+
+    @cached_property
+    def closed_addresses(self) -> set[str]:
+        """Those whose clients reach no load balancer, or one that does not work."""
+        return {address for address, names in self.fronts.items() if set(map(self._get_state, names)) != {State.WORKS}}
+
+    @cached_property
+    def pools(self) -> list[Pool]:
+        return [pool for entrance in self._site.entrances for pool in self._list_pools(entrance)]
+
+    @cached_property
+    def quorum(self) -> Quorum | None:
+        """None without a replica set."""
+        return self._site.measure_quorum(self._world) if self._site.members else None
+
+    @property
+    def success_ratios(self) -> dict[str, float]:
+        """For each backend, if the database works."""
+        backends = {pool.backend for pool in self.pools}
+        return {name: fmean(pool.success_ratio for pool in self.pools if pool.backend == name) for name in backends}
+
+    @property
+    def stopped_backends(self) -> set[str]:
+        """Those of which some clients get nothing, even if the database works."""
+        return {pool.backend for pool in self.pools if not pool.success_ratio}
+
+    @property
+    def stopped_writes(self) -> set[str]:
+        """Which of WRITES and MAJORITY_WRITES fail. They differ if the default write concern is not a majority."""
+        if self.quorum is None:
+            return set()
+        has_writes = self.quorum.has_primary and self.quorum.can_acknowledge_writes is not False
+        works = {WRITES: has_writes, MAJORITY_WRITES: self.quorum.has_primary and self.quorum.can_write}
+        return {name for name, does_work in works.items() if not does_work}
+
+    @property
+    def has_database(self) -> bool:
+        """Whether the servers can answer requests at all."""
+        return self.quorum is None or self.quorum.has_primary
+
+    def _list_pools(self, entrance: Entrance) -> Iterator[Pool]:
+        backends = self._site.backends
+        fronts = self.fronts[entrance.address]
+        for name in fronts:
+            for backend in backends.list_names(name):
+                if self._get_state(name) is State.WORKS:
+                    yield backends.serve(self._world, (name, backend))
+                else:
+                    yield Pool(balancer=name, backend=backend)
+        if not fronts:
+            names = {backend for name in entrance.balancers for backend in backends.list_names(name)}
+            yield from (Pool(balancer="", backend=backend) for backend in names)

@@ -1,0 +1,97 @@
+"""The worlds of a site: each is one choice of a state for every doubtful node.
+
+Now, only unknown nodes are doubtful. Later, every node that fails or is down may also work again.
+"""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import combinations, islice, product
+
+from console.cluster.site_model.backends import FAILED_CHECKS
+from console.cluster.site_model.readings import Reading, State, World
+from console.cluster.site_model.site import Site
+from console.values.immutable import Immutable
+
+MAX_WORLDS = 256
+"""The simplest worlds come first, and a harm that needs many coincidences is not worth naming."""
+MAX_SINGLE_SERVERS = 4
+"""Of more equal servers, one stands for each single one, and the others change their state together."""
+
+
+class Doubt(Immutable):
+    """Some nodes, and the states that they may have; the likeliest first."""
+
+    names: tuple[str, ...]
+    states: tuple[State, ...]
+
+
+def list_worlds(doubts: Sequence[Doubt]) -> Iterator[World]:
+    """The worlds by the number of their differences from the likeliest one, which comes first."""
+    likeliest = {name: doubt.states[0] for doubt in doubts for name in doubt.names}
+    worlds = (
+        likeliest | {name: state for doubt, state in zip(chosen, states, strict=True) for name in doubt.names}
+        for count in range(len(doubts) + 1)
+        for chosen in combinations(doubts, count)
+        for states in product(*(doubt.states[1:] for doubt in chosen))
+    )
+    return islice(worlds, MAX_WORLDS)
+
+
+def list_worst_worlds(site: Site) -> list[World]:
+    """The present worlds in which no unknown server or member works; what holds in them holds in all.
+
+    Every state of an unknown load balancer is tried, because one that works may have fewer servers than its peer.
+    """
+    unknown = dict(find_worst_members(site))
+    for group in site.server_groups:
+        if group.reading.state is State.UNKNOWN:
+            unknown |= dict.fromkeys(group.names, State.DOWN)
+    return [{**unknown, **world} for world in list_worlds(list_doubts(site.balancers))]
+
+
+def find_worst_members(site: Site) -> World:
+    """The world in which no unknown member works."""
+    return {name: State.DOWN for name, reading in site.members.items() if reading.state is State.UNKNOWN}
+
+
+def find_best_world(site: Site) -> World:
+    """The present world in which every unknown node works."""
+    unknown = [name for group in site.server_groups if group.reading.state is State.UNKNOWN for name in group.names]
+    unknown += [name for name, reading in (site.members | site.balancers).items() if reading.state is State.UNKNOWN]
+    return dict.fromkeys(unknown, State.WORKS)
+
+
+def find_recovered_servers(site: Site) -> World:
+    """The world in which every server and route works that is not stopped; empty if that is so now."""
+    groups = (group for group in site.server_groups if group.reading.state not in (State.WORKS, State.STOPPED))
+    names = [name for group in groups for name in group.names]
+    if any(route.fails_check or route.is_failing for group in site.server_groups for route in group.routes):
+        names.append(FAILED_CHECKS)
+    return dict.fromkeys(names, State.WORKS)
+
+
+def list_doubts(readings: Mapping[str, Reading], *, is_later: bool = False) -> list[Doubt]:
+    """One for each of these nodes that is doubtful."""
+    doubts = (Doubt((name,), _list_states(reading, is_later=is_later)) for name, reading in readings.items())
+    return [doubt for doubt in doubts if len(doubt.states) > 1]
+
+
+def list_server_doubts(site: Site, single: Collection[str] = (), *, is_later: bool = False) -> Iterator[Doubt]:
+    """Those about the servers. The ones in `single` never stand for others."""
+    for group in site.server_groups:
+        states = _list_states(group.reading, is_later=is_later)
+        if len(states) > 1:
+            yield from (Doubt(names, states) for names in _divide(group.names, single))
+
+
+def _list_states(reading: Reading, *, is_later: bool) -> tuple[State, ...]:
+    may_recover = is_later and reading.state in (State.FAILING, State.DOWN)
+    return (reading.state, State.WORKS) if may_recover else reading.possible_states
+
+
+def _divide(names: Iterable[str], single: Collection[str]) -> Iterator[tuple[str, ...]]:
+    yield from ((name,) for name in sorted(names) if name in single)
+    others = sorted(name for name in names if name not in single)
+    if len(others) <= MAX_SINGLE_SERVERS:
+        yield from ((name,) for name in others)
+    else:
+        yield from (tuple(others[:1]), tuple(others[1:]))
