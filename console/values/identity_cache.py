@@ -6,7 +6,7 @@ from functools import wraps
 from typing import ParamSpec, TypeVar
 
 CACHE_SIZE = 4
-"""Results of each function; what-if compares a few snapshots at a time."""
+"""Results of each function; a plan compares a few snapshots at a time."""
 
 FunctionParams = ParamSpec("FunctionParams")
 ResultT = TypeVar("ResultT")

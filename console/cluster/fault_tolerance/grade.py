@@ -64,7 +64,7 @@ def grade_change(change: Change) -> Impact:
 
 def _list_absent_nodes(before: Site, after: Site) -> dict[str, str]:
     """The tier of each node that has been stopped, or has left the election for an address."""
-    absent = {}
+    absent: dict[str, str] = {}
     if changes_request_path(before, after):
         absent |= dict.fromkeys(_list_contenders(before) - _list_contenders(after), "balancer")
         absent |= dict.fromkeys(after.stopped_servers - before.stopped_servers, "app")

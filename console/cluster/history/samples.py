@@ -1,4 +1,4 @@
-"""Samples of the last minutes: the basis of what-if, and of the comparison after a change."""
+"""Samples of the last minutes: the basis of the peak load, and of the comparison after a change."""
 
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

@@ -31,11 +31,12 @@ def list_services_left_out(change: Change, before: World, *, is_interrupted: boo
     """Those that need not return when the faults end.
 
     After Ctrl-C, a failed node that the finished steps took out does not return by itself. A load balancer that gets
-    the clients follows the holds, although its peer has missed or lost them, and would serve.
+    the clients follows the holds, although its peer has missed or lost them, and would serve. In a planned downtime,
+    clients who get in are no gain.
     """
     if is_interrupted:
         return _list_dependent_services(change, before)
-    is_excused = "held backend" in change.caveats or _may_lack_servers(change, before)
+    is_excused = "held backend" in change.caveats or _may_lack_servers(change, before) or before.must_keep_clients_out
     return set(before.backends if is_excused or _restarts_recovered_server(change, before) else ())
 
 
