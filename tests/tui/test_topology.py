@@ -9,6 +9,7 @@ from console.tui.screens.topology.screen import TopologyScreen
 from console.tui.screens.topology.tables import make_domain_table
 from console.tui.widgets.table import Table
 from tests.cluster.pictures import calm, with_member, with_pools
+from tests.cluster.readiness.sites import with_address
 from tests.tui.fakes import StillSession, opened
 
 pytestmark = pytest.mark.virtual_time
@@ -31,7 +32,7 @@ async def test_tab_goes_along_the_path_and_the_selected_node_is_told() -> None:
         assert pilot.read("about-node").startswith("── member db1 in rack-a")
         await pilot.press("tab")
         assert focused(screen) == "domain"
-        assert "service and writes continue: 2 of 3 serve" in pilot.read("about-node")
+        assert "clients must switch to lb2, writes continue: 2 of 3" in pilot.read("about-node")
         await pilot.press("tab")
         assert focused(screen) == "balancer"
 
@@ -65,6 +66,7 @@ async def test_what_stands_in_one_domain_stands_at_one_height() -> None:
 
 
 def test_the_summary_names_the_domains_that_must_not_be_lost() -> None:
-    assert make_domain_table(calm()).summary.text == "can lose 3 of 3 domains, one at a time"
+    assert make_domain_table(with_address(calm())).summary.text == "can lose 3 of 3 domains, one at a time"
+    assert make_domain_table(calm()).summary.text == "can lose 1 of 3 domains; 2 unknown"
     degraded = with_member(calm(), "db3", health=Health.DOWN, state=MemberState.UNKNOWN)
     assert make_domain_table(degraded).summary.text == "cannot lose rack-a or rack-b"

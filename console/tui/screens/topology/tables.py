@@ -103,6 +103,8 @@ def make_domain_table(snapshot: Snapshot) -> TableData:
         summary = Cell(f"cannot lose {join_names(needed, 'or')}", summary.style)
     elif tolerated and None not in tolerated:
         summary = Cell(f"can lose {summary.text}, one at a time", summary.style)
+    elif True in tolerated:
+        summary = Cell(f"can lose {summary.text}; {tolerated.count(None)} unknown", summary.style)
     rows = [_make_domain_row(domain) for domain in all_domains]
     return TableData("FAILURE DOMAINS", summary, columns, rows, "no failure domains configured")
 
