@@ -22,6 +22,28 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "a new member outranks the Primary": (
+        Site(members="remote"),
+        [Act("set-priority", "db1", {"priority": "0.5"}), Fault("crash", "db2"), Wait(12), Replace("db2")],
+        "Add db9 to the replica set: done",
+    ),
+    "a started server with a low weight fails its requests": (
+        Site(server_count=2),
+        [Fault("errors", "app1"), Act("set-weight", "app1", {"weight": "10"}), Fault("crash", "app1"), FollowCard()],
+        "app1 has failed",
+    ),
+    "a started load balancer gets no address, and cannot leave the election again": (
+        Site(shares_machines=True),
+        [
+            Act("stop", "lb2"),
+            Fault("console link", "lb1"),
+            Fault("hang", "lb1"),
+            Wait(12),
+            FollowCard(),
+            Recover(rolls_back=True),
+        ],
+        "partly applied and cannot be rolled back",
+    ),
     "servers that share the service of both load balancers": (
         Site(shares_machines=True, shares_service=True),
         [FollowCard()],

@@ -73,6 +73,9 @@ def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -
         step = plan.steps[seen.step - 1]
         if prevents_rollback(plan, step) and seen.state is not StepState.NOT_APPLIED:
             return f"step {seen.step} is {seen.state} and cannot be rolled back: {step.undo_note}"
+        # The failover service may run although no address has followed.
+        if prevents_rollback(plan, step) and step.op.started_failover and not seen.is_unchanged:
+            return f"step {seen.step} is partly applied and cannot be rolled back: {step.undo_note}"
     return ""
 
 

@@ -28,6 +28,7 @@ from console.change.engine.address_guard import AddressGuard
 from console.change.engine.responsibility import can_have_caused_failure
 from console.change.engine.run import Run
 from console.change.operations.nodes.node_state import is_down
+from console.change.operations.pools.proofs import ServesTraffic
 from console.change.planning.registry import find_action
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan, Step
@@ -35,6 +36,7 @@ from console.cluster.availability.regression import ServiceOutcomes, list_regres
 from console.cluster.availability.returned_server import ReturnedServer
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Snapshot, SuccessState
+from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import list_service_nodes
 from console.polling.polling import Poller
 from console.system.waiting import wait_until
@@ -156,7 +158,8 @@ class ServiceGuard:
         op = steps[number - 1].op
         self.tolerate_announced_outage(op)
         await self._addresses.wait_for_clients()
-        if self._returned and op.new_admin_state is Admin.READY:
+        has_started = self._note_started_server(steps[number - 1])
+        if self._returned and (has_started or op.new_admin_state is Admin.READY):
             await self._wait_for_requests(self._returned)
         if self._must_return_node(number) or self.describe_server_failure():
             self._effect_s = inf
@@ -182,6 +185,14 @@ class ServiceGuard:
         """After a regression. The reading with its first errors also has earlier successes, so the next one decides."""
         delay_s = ERROR_REPORTING_DELAY_S if self._poller.snapshot().availability.requests.traffic.failed else 0.0
         return await wait_until(lambda: _is_service_stopped(self._run.plan, self._poller.snapshot()), delay_s)
+
+    def _note_started_server(self, step: Step) -> bool:
+        """Whether this step has shown that a server which was never taken out gets clients again; see rule 8."""
+        plan = self._run.plan
+        if plan.effect is not Effect.START or not step.op.is_wait or not isinstance(step.proof, ServesTraffic):
+            return False
+        self._returned = ReturnedServer(name=step.proof.server, before=self._poller.snapshot())
+        return True
 
     async def _wait_for_requests(self, server: ReturnedServer) -> None:
         """Rule 8. Without clients, there is nothing to wait for."""
@@ -234,7 +245,8 @@ class ServiceGuard:
             ignored.add("writes")  # this run cannot be their cause, and has nothing left to hold back
         # An outage that grows, or becomes visible, must not stop its repair.
         action = find_action(plan.action)
-        repairs_servers = action.tier != "replica_set" and plan.impact.is_harmless and not plan.impact.before.servers_up
+        may_repair = plan.impact.is_harmless and not plan.reassurance
+        repairs_servers = may_repair and action.tier != "replica_set" and not plan.impact.before.servers_up
         if repairs_servers or action.repairs_replica_set:
             ignored |= {
                 name for name, before in self._baseline.answers.items() if before.result is not SuccessState.YES

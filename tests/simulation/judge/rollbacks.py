@@ -50,6 +50,8 @@ def judge_need(change: Change, world: World, comparison: Comparison, gains: set[
     faults = (*comparison.faults, *comparison.later_faults)
     if node is None or any(_can_hinder(each, node, world) for f in faults for each in f.list_affected_nodes(world)):
         return
+    if change.action == "add-server" and not world.replica_set.has_majority:
+        return  # its proof needs requests that succeed
     allowed_s = find_allowed_loss_s(change, before)
     if any(seconds > allowed_s.get(name, 0.0) + ROUNDING for name, seconds in comparison.total_loss_s.items()):
         return

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import check_kernel, check_spare_can_join
+from console.change.actions.members.elections import announce_takeover
 from console.change.actions.members.tag_checks import check_tags, list_client_notes
 from console.change.operations.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.operations.members.member_state import HEALTHY_STATES, check_member_state
@@ -23,7 +24,7 @@ from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_s
 from console.cluster.configuration import MemberConfigs
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.prediction import simulate_member_added
-from console.cluster.snapshot import Snapshot, SpareMember
+from console.cluster.snapshot import Member, Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import NewMemberQuestion
 from console.cluster.views import MemberConfig
@@ -100,7 +101,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         steps=_make_steps(snapshot, spare, wanted, float(parameters["deadline"])),
         risks=tuple(_list_risks(snapshot, spare, votes)),
         state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
-        notes=(*_list_notes(snapshot, spare, votes), *list_client_notes(replica_set, spare.name, wanted)),
+        notes=(
+            *_list_notes(snapshot, spare, votes),
+            *announce_takeover(snapshot, Member(name=spare.name, address=spare.address, priority=priority), "its sync"),
+            *list_client_notes(replica_set, spare.name, wanted),
+        ),
     )
 
 

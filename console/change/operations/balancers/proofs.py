@@ -14,7 +14,7 @@ from console.change.values.evaluation import evaluate_checks, evaluate_health
 from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.availability.requests import list_failing_client_probes
 from console.cluster.routing.virtual_addresses import find_failover_status, list_virtual_addresses
-from console.cluster.snapshot import ProbeFailure, Snapshot, SuccessState, sum_sessions
+from console.cluster.snapshot import ProbeFailure, ServiceState, Snapshot, SuccessState, sum_sessions
 from console.cluster.text import join_names, pluralize
 from console.values.immutable import Immutable
 
@@ -88,7 +88,9 @@ class FailoverServiceInState(Immutable, Proof, tag="HasFailover"):
         takes_part = own.is_running and all(map(own.can_hold_address, own.addresses))
         if not (takes_part if self.is_failover_running else own.is_stopped_and_disabled):
             boot = ", starts at boot" if own.starts_at_boot and not self.is_failover_running else ""
-            return ProofResult(False, f"{own.title}: {own.describe()}{boot}", is_data_missing=bool(own.reason))
+            is_unchanged = self.is_failover_running and own.state is ServiceState.STOPPED
+            state = f"{own.title}: {own.describe()}{boot}"
+            return ProofResult(False, state, is_data_missing=bool(own.reason), is_unchanged=is_unchanged)
         facts = []
         for shared in list_virtual_addresses(snapshot, self.node):
             if unread := [h.node for h in shared.hosts if h.node in shared.holders and is_outdated(h.age_s, since_s)]:

@@ -107,7 +107,10 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
         for pool in filter(None, (find_pool_member(snapshot, entry) for entry in entries)):
             if pool.errors or pool.errors_s:  # counted since the server was added
                 failed = f"{pool.errors} of {pool.requests} requests to {self.server} failed"
-                return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", is_permanent_failure=True)
+                failed += f" in {pool.backend} on {pool.balancer}"
+                if snapshot.replica_set.has_primary is False:
+                    failed += "; no server can be tested without a Primary, so repair the replica set first"
+                return ProofResult(False, failed, is_permanent_failure=True)
         if failure := find_health_failure(snapshot, self.server, entries, Admin.READY, since_s):
             return failure
         fixed_weights = tuple(pair for pair in self.weights if pair[0] not in self.servers_with_agent_check)
