@@ -48,14 +48,15 @@ def simulate_server_ready(snapshot: Snapshot, name: str) -> Snapshot:
 
     def make_ready(entry: PoolMember) -> PoolMember:
         if can_return and entry.state_source and entry.admin is Admin.READY:
-            return replace(entry, check=entry.check if entry.stopping else Health.UNKNOWN, stopping=False)
+            return follow_ready_source(entry)
         return replace(entry, admin=Admin.READY)
 
     return _with_entries(snapshot, name, make_ready)
 
 
-def simulate_weight(snapshot: Snapshot, name: str, weight: int) -> Snapshot:
-    return _with_entries(snapshot, name, lambda entry: replace(entry, weight=weight))
+def follow_ready_source(entry: PoolMember) -> PoolMember:
+    """This entry, after the one whose state it follows has become ready."""
+    return replace(entry, check=entry.check if entry.stopping else Health.UNKNOWN, stopping=False)
 
 
 def simulate_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
@@ -63,10 +64,6 @@ def simulate_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
     others = tuple(other for other in snapshot.app_servers if other.name != server.name)
     spares = tuple(spare for spare in snapshot.spare_servers if spare.name != server.name)
     return _drop_findings(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
-
-
-def simulate_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
-    return _drop_findings(replace(snapshot, app_servers=tuple(s for s in snapshot.app_servers if s.name != name)))
 
 
 def simulate_member_down(snapshot: Snapshot, name: str) -> Snapshot:

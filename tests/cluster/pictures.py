@@ -238,6 +238,11 @@ def with_backend(snapshot: Snapshot, balancer: str, backend: str, /, **changes: 
     return with_balancer(snapshot, balancer, pools=pools)
 
 
+def without_server(snapshot: Snapshot, name: str) -> Snapshot:
+    servers = tuple(server for server in snapshot.app_servers if server.name != name)
+    return replace(snapshot, app_servers=servers, findings=())
+
+
 def with_server(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one application server."""
     servers = tuple(replace(s, **changes) if s.name == name else s for s in snapshot.app_servers)

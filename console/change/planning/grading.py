@@ -8,7 +8,7 @@ from console.change.values.action import Tier
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.change import Change
-from console.cluster.fault_tolerance.grade import grade_change
+from console.cluster.fault_tolerance.grade import add_risks, grade_change
 from console.cluster.fault_tolerance.impact import Impact, Risk
 from console.cluster.prediction import simulate_priority
 from console.cluster.snapshot import Snapshot
@@ -32,6 +32,12 @@ def grade_plan(snapshot: Snapshot, plan: Plan, tier: Tier) -> Plan:
         reassurance=plan.reassurance,
     )
     return replace(plan, impact=grade_change(change))
+
+
+def grade_new_risks(adapted: Plan, stored: Plan) -> Plan:
+    """The adapted plan of an interrupted run, whose impact includes the risks that the stored one did not have."""
+    risks = [risk for risk in adapted.risks if risk not in stored.risks]
+    return replace(adapted, impact=add_risks(stored.impact, risks))
 
 
 def grade_operation(snapshot: Snapshot, op: Operation, tier: Tier = "app", risks: Sequence[Risk] = ()) -> Impact:

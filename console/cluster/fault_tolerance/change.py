@@ -6,8 +6,9 @@ from typing import NamedTuple
 from console.cluster.fault_tolerance.impact import Risk
 from console.cluster.routing.serving import BackendKey, group_by_backend
 from console.cluster.site_model.readings import State
+from console.cluster.site_model.servers import ServerGroup
 from console.cluster.site_model.site import Site
-from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
+from console.cluster.snapshot import Health, Member, ReplicaSet, ServiceState, Snapshot
 from console.values.immutable import Immutable
 
 NO_BACKEND: BackendKey = ("", "")
@@ -48,6 +49,9 @@ def list_ended_duties(before: Site, after: Site) -> set[Duty]:
     if changes_members(before, after):
         duties = set(_list_member_duties(before)) - set(_list_member_duties(after))
         ended |= {duty for duty in duties if not before.members[duty.node].is_lost}
+    if not before.members:
+        stopped = _list_stopped_member_nodes(after.snapshot) - _list_stopped_member_nodes(before.snapshot)
+        ended |= {Duty("replica_set", name, "runs") for name in stopped}
     if changes_request_path(before, after):
         duties = set(_list_balancer_duties(before)) - set(_list_balancer_duties(after))
         ended |= {duty for duty in duties if duty.node not in _find_replaceable_balancers(before)}
@@ -70,17 +74,26 @@ def _list_ended_server_duties(before: Site, after: Site) -> Iterator[Duty]:
     """The routes of a load balancer that the change stops are not ended: its clients get those of its peer."""
     if not group_by_backend(before.snapshot):
         yield from (Duty("app", name, "runs") for name in after.stopped_servers - before.stopped_servers)
-    for group in (group for group in before.server_groups if group.reading.state is not State.STOPPED):
-        duties = {(kind, route.backend, route.weight) for route in group.routes for kind in route.answered_clients}
+    for group in before.server_groups:
+        duties = _list_group_duties(group)
         removed = group.names.difference(*(later.names for later in after.server_groups))
-        yield from (Duty("app", name, *duty) for name in removed for duty in duties)
+        yield from (duty._replace(node=name) for name in removed for duty in duties)
         for later in after.server_groups:
-            kept = {(kind, route.backend, route.weight) for route in later.routes for kind in route.answered_clients}
-            if later.reading.state is State.STOPPED:
-                kept = set()
-            for duty in duties - kept:
-                if _is_running(after.snapshot, duty[1][0]):
-                    yield from (Duty("app", name, *duty) for name in group.names & later.names)
+            for duty in duties - _list_group_duties(later):
+                balancer, _ = duty.backend
+                if _is_running(after.snapshot, balancer):
+                    yield from (duty._replace(node=name) for name in group.names & later.names)
+
+
+def _list_group_duties(group: ServerGroup) -> set[Duty]:
+    """Those of each of its servers, without a name. A weight concerns only new clients."""
+    if group.reading.state is State.STOPPED:
+        return set()
+    return {
+        Duty("app", "", clients, route.backend, route.weight if clients == "new" else 0)
+        for route in group.routes
+        for clients in route.answered_clients
+    }
 
 
 def _is_running(snapshot: Snapshot, name: str) -> bool:
@@ -103,6 +116,12 @@ def _list_member_duties(site: Site) -> Iterator[Duty]:
                 "is Primary": member is primary,
             }
             yield from (Duty("replica_set", member.name, kind) for kind, applies in applies_by_kind.items() if applies)
+
+
+def _list_stopped_member_nodes(snapshot: Snapshot) -> set[str]:
+    """The cluster file still names the members of a replica set that cannot be read."""
+    members = (node for node in snapshot.nodes if "member" in node.roles and not node.is_spare)
+    return {node.name for node in members if node.service_state is ServiceState.STOPPED}
 
 
 def _is_outranked(primary: Member, replica_set: ReplicaSet) -> bool:

@@ -15,6 +15,7 @@ rule 2. Stopping a second one is unsafe by rule 1. With five voting members, the
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -36,19 +37,25 @@ from console.cluster.text import inflect, join_names, pluralize
 from console.values.abridged import Abridged, abridge
 
 OUTAGE_SUBJECT_BY_TIER = {"app": "service", "replica_set": "writes"}
+HARMLESS_PREFIX = "nothing gets worse; "
 TIERS = ("app", "replica_set", "balancer")
 
 
+class _Moment(NamedTuple):
+    """The site during a change, and what has been taken from it."""
+
+    site: Site
+    ended_duties: Set[Duty]
+    tiers: Sequence[str]
+    """Those that lose a duty or a node."""
+
+
 def grade_change(change: Change) -> Impact:
-    """The impact at the moment that takes most away; at the end, if none does."""
+    """The impact at the moment that takes most away, with the harm and the risks of the whole change."""
     before = read_site(change.before)
     sites = [read_site(moment) for moment in change.moments] or [before]
-    duties, after = max(((list_ended_duties(before, site), site) for site in reversed(sites)), key=lambda p: len(p[0]))
-    absent, emptiest = max(((_list_absent_nodes(before, site), site) for site in sites), key=lambda p: len(p[0]))
-    if absent and not duties:
-        after = emptiest
-    tiers = {duty.tier for duty in duties} | set(absent.values()) or {change.tier}
-    impacts = [_grade_tier(change, before, after, tier, duties) for tier in TIERS if tier in tiers]
+    worst = _find_worst_moment(before, sites)
+    impacts = [_grade_tier(change, before, worst, tier) for tier in worst.tiers or [change.tier]]
     impact = replace(find_worst_impact(impacts), is_temporary=change.is_brief)
     if len(impacts) > 1:
         impact = replace(impact, summary="; ".join(each.summary for each in impacts))
@@ -59,7 +66,19 @@ def grade_change(change: Change) -> Impact:
         harms = (describe_harm(before, site, change.restarted) for site in sites if site is not before)
         if harm := next(filter(None, harms), ""):
             risks.append(Risk(RiskKind.CLIENT_HARM, harm))
-    return _add_risks(impact, risks)
+    return add_risks(impact, risks)
+
+
+def _find_worst_moment(before: Site, sites: Sequence[Site]) -> _Moment:
+    """The last one that ends the most duties. If none ends any: the first with the most absent nodes, or the end."""
+    duties_by_site = {site: list_ended_duties(before, site) for site in reversed(sites)}
+    absent_by_site = {site: _list_absent_nodes(before, site) for site in sites}
+    worst = max(duties_by_site, key=lambda site: len(duties_by_site[site]))
+    emptiest = max(absent_by_site, key=lambda site: len(absent_by_site[site]))
+    duties = duties_by_site[worst]
+    absent = absent_by_site[emptiest]
+    tiers = {duty.tier for duty in duties} | set(absent.values())
+    return _Moment(emptiest if absent and not duties else worst, duties, [tier for tier in TIERS if tier in tiers])
 
 
 def _list_absent_nodes(before: Site, after: Site) -> dict[str, str]:
@@ -74,8 +93,9 @@ def _list_absent_nodes(before: Site, after: Site) -> dict[str, str]:
     return absent
 
 
-def _grade_tier(change: Change, before: Site, after: Site, tier: str, duties: Set[Duty]) -> Impact:
-    ended = {duty for duty in duties if duty.tier == tier}
+def _grade_tier(change: Change, before: Site, moment: _Moment, tier: str) -> Impact:
+    after = moment.site
+    ended = {duty for duty in moment.ended_duties if duty.tier == tier}
     if tier == "app":
         return _grade_servers(before, after, ended)
     if tier == "replica_set":
@@ -109,7 +129,7 @@ def _grade_servers(before: Site, after: Site, ended: Set[Duty]) -> Impact:
     impact = replace(impact, grade=_choose_grade(left, is_at_risk=is_at_risk))
     if left <= then.servers_up:
         return impact
-    summary = f"each backend that loses a server keeps {pluralize(left, 'other')}; another one already has fewer"
+    summary = f"{pluralize(left, 'server')} will serve in its place; {then.weakest_backend} already has fewer"
     return impact if then.servers_up > 1 else replace(impact, summary=summary)
 
 
@@ -187,7 +207,7 @@ def _choose_grade(working_count: int, *, is_at_risk: bool) -> SafetyGrade:
 
 def _mark_harmless(impact: Impact, present_state: str) -> Impact:
     """The impact of a change that takes nothing away. If its tier is weak or down, the summary says why it is safe."""
-    summary = impact.summary if impact.grade is SafetyGrade.SAFE else f"nothing gets worse; {present_state}"
+    summary = impact.summary if impact.grade is SafetyGrade.SAFE else HARMLESS_PREFIX + present_state
     return replace(impact, grade=SafetyGrade.SAFE, summary=summary, is_harmless=True)
 
 
@@ -227,30 +247,40 @@ def _survives(site: Site, tier: str, lost: Set[str]) -> bool:
     return all(service.pools and all(pool.working for pool in service.pools) for service in services)
 
 
-def _add_risks(impact: Impact, risks: Sequence[Risk]) -> Impact:
-    """A harm comes first, and replaces a summary that would only reassure. A weakness follows the numbers."""
+def add_risks(impact: Impact, risks: Sequence[Risk]) -> Impact:
+    """The impact with these risks.
+
+    In the summary, a harm comes first, and replaces numbers that would only reassure. A weakness follows the numbers.
+    """
     if not risks:
         return impact
     kinds = {risk.kind for risk in risks}
-    is_reassuring = impact.grade is SafetyGrade.SAFE and RiskKind.CLIENT_HARM in kinds
+    grade = _grade_risks(impact, kinds)
+    numbers = impact.summary
+    if impact.grade is SafetyGrade.SAFE and RiskKind.CLIENT_HARM in kinds:
+        numbers = ""
+    elif impact.is_harmless and RiskKind.SIDE_EFFECT in kinds:
+        numbers = f"apart from that, {numbers}"
+    elif grade is not impact.grade:
+        numbers = numbers.removeprefix(HARMLESS_PREFIX)
     trailing = (RiskKind.WEAKNESS, RiskKind.OMISSION)
-    exception = "apart from that, " if impact.is_harmless and RiskKind.SIDE_EFFECT in kinds else ""
     clauses = [
         *(risk.text for risk in risks if risk.kind not in trailing),
-        *([] if is_reassuring else [exception + impact.summary]),
+        *([numbers] if numbers else []),
         *(risk.text for risk in risks if risk.kind in trailing),
     ]
-    ignored = {RiskKind.SIDE_EFFECT, RiskKind.OMISSION} if impact.is_harmless else {RiskKind.SIDE_EFFECT}
-    grade = impact.grade
-    if RiskKind.DATA_LOSS in kinds:
-        grade = SafetyGrade.UNSAFE
-    elif grade is SafetyGrade.SAFE and kinds - ignored:
-        grade = SafetyGrade.DEGRADED
     deleted = tuple(name for risk in risks for name in risk.deleted)
     return replace(
         impact,
         grade=grade,
         summary=Abridged("; ".join(clauses), "; ".join(filter(None, map(abridge, clauses)))),
-        is_irreversible=RiskKind.IRREVERSIBLE in kinds or bool(deleted),
-        deleted=deleted,
+        is_irreversible=impact.is_irreversible or RiskKind.IRREVERSIBLE in kinds or bool(deleted),
+        deleted=(*impact.deleted, *deleted),
     )
+
+
+def _grade_risks(impact: Impact, kinds: Set[RiskKind]) -> SafetyGrade:
+    if RiskKind.DATA_LOSS in kinds:
+        return SafetyGrade.UNSAFE
+    ignored = {RiskKind.SIDE_EFFECT, RiskKind.OMISSION} if impact.is_harmless else {RiskKind.SIDE_EFFECT}
+    return SafetyGrade.DEGRADED if impact.grade is SafetyGrade.SAFE and kinds - ignored else impact.grade

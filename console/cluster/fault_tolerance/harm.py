@@ -30,6 +30,8 @@ def describe_harm(before: Site, after: Site, restarted: Set[str]) -> str:
         harm = _describe_harm_to_writes(before, after, restarted)
     if not harm and changes_request_path(before, after):
         harm = _describe_harm_to_requests(before, after, restarted)
+        if not harm and not restarted:
+            harm = _describe_lost_reserve(before, after)
     return harm
 
 
@@ -62,6 +64,17 @@ def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -
         if loss := _describe_lost_requests(before.serve(world), after.serve(later_world)):
             return comparison.add_conditions(loss, world)
     return ""
+
+
+def _describe_lost_reserve(before: Site, after: Site) -> str:
+    """A server that works out of service is the quickest way back for a backend that has no other."""
+    lost = _list_backends_with_working_server(before) - _list_backends_with_working_server(after)
+    return f"no working server is left that could return to {join_names(lost)}" if lost else ""
+
+
+def _list_backends_with_working_server(site: Site) -> set[str]:
+    groups = (group for group in site.server_groups if State.WORKS in group.reading.possible_states)
+    return {backend for group in groups for _, backend in (route.backend for route in group.routes)}
 
 
 class _Comparison(Immutable, kw_only=True):

@@ -146,6 +146,8 @@ def _list_write_limits(site: Site, losses: Losses) -> Iterator[int]:
 def _count_shared_write_losses(site: Site, units: Sequence[Unit], limit: int) -> int:
     world = find_worst_members(site)
     for count in range(limit):
+        if comb(len(units), count + 1) > MAX_WORLDS:
+            return count
         worlds = (dict.fromkeys(frozenset().union(*lost), State.DOWN) for lost in combinations(units, count + 1))
         if any(site.serve({**world, **lost}).stopped_writes for lost in worlds):
             return count

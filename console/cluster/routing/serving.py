@@ -35,11 +35,6 @@ def find_fault(server: AppServer, entry: PoolMember) -> Fault | None:
     return None
 
 
-def find_failing_servers(pool: Iterable[ServerEntry]) -> set[str]:
-    """Those that still get the requests of this backend, and fail them."""
-    return {server.name for server, entry in pool if entry.serving and find_fault(server, entry) is Fault.ERRORS}
-
-
 def is_reached_by_peer(server: AppServer, entry: PoolMember) -> bool:
     """Another load balancer has it in service in this backend. Only then can a failed check blame this one."""
     others = (other for other in server.known_pool_entries if other.balancer != entry.balancer)

@@ -38,7 +38,7 @@ class Backends:
         self._routes = _index_routes(snapshot, groups)
 
     def has_servers(self, balancer: str) -> bool:
-        return balancer in self._routes
+        return any(self._routes.get(balancer, {}).values())
 
     def list_names(self, balancer: str) -> Iterable[str]:
         return self._get_routes(balancer).keys()
@@ -79,9 +79,12 @@ def _index_routes(snapshot: Snapshot, groups: Iterable[ServerGroup]) -> dict[str
             balancer, backend = route.backend
             routes.setdefault(balancer, {}).setdefault(backend, []).append((group, route))
     used = {backend for own in routes.values() for backend in own}
-    for each in (each for each in snapshot.balancers if each.name in routes):
-        for backend in sorted(used.intersection(each.backend_names)):
-            routes[each.name].setdefault(backend, [])
+    for each in snapshot.balancers:
+        if each.name in routes:
+            for backend in sorted(used.intersection(each.backend_names)):
+                routes[each.name].setdefault(backend, [])
+        elif each.backend_names:
+            routes[each.name] = {backend: [] for backend in sorted(used)}
     return routes
 
 

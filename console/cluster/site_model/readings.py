@@ -6,12 +6,12 @@ Example: app2 does not answer this console, but passes the checks of the load ba
 works, and it may be down.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 
 from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.routing.balancer_clients import has_clients
-from console.cluster.routing.serving import count_serving_by_backend, find_fault, group_by_backend
+from console.cluster.routing.serving import ServerEntry, count_serving_by_backend, find_fault, group_by_backend
 from console.cluster.routing.virtual_addresses import find_client_fault, is_silent_unlike_peers
 from console.cluster.site_model.failed_nodes import (
     MIN_FAILED_REQUESTS,
@@ -19,6 +19,7 @@ from console.cluster.site_model.failed_nodes import (
     is_balancer_useless,
     is_health_check_unanswered,
     is_member_lost,
+    may_answer_clients,
     may_be_recovering,
 )
 from console.cluster.snapshot import (
@@ -41,7 +42,7 @@ from console.values.reason import CONNECTION_FAILURES, ReasonCode, classify
 
 MIN_TESTING_TIME_S = 20.0
 """After this time, a console knows as much about a quiet server as one that has always been open."""
-MIN_SUSPECT_ERROR_RATIO = 0.01
+MIN_SUSPECT_ERROR_RATIO = 0.1
 """Of all requests since the start of the load balancer. Fewer errors are usually those of a short fault long ago."""
 
 
@@ -87,7 +88,7 @@ def read_node(snapshot: Snapshot, node: AppServer | Balancer | Member) -> Readin
     """The state of a node in one of its roles."""
     if isinstance(node, AppServer):
         return _read_server(snapshot, node)
-    if node.health is not Health.UP and is_stopped(snapshot, node.name):
+    if _is_proved_stopped(snapshot, node):
         return STOPPED
     return _read_member(snapshot, node) if isinstance(node, Member) else _read_balancer(snapshot, node)
 
@@ -96,6 +97,22 @@ def is_stopped(snapshot: Snapshot, name: str) -> bool:
     """Whether the service of this node, or a part of it, needs a start."""
     node = snapshot.find_node(name)
     return node is not None and (node.service_state is ServiceState.PARTIAL or is_service_stopped(snapshot.nodes, node))
+
+
+def _is_proved_stopped(snapshot: Snapshot, node: AppServer | Balancer | Member) -> bool:
+    """Its service needs a start, and nothing shows that it serves all the same, as after a start by hand."""
+    if node.health is Health.UP or not is_stopped(snapshot, node.name):
+        return False
+    host = snapshot.find_node(node.name)
+    is_whole_service = host is not None and host.service_state is not ServiceState.PARTIAL
+    if node.health is Health.DOWN and is_whole_service:
+        return True
+    if isinstance(node, AppServer):
+        entries = node.known_pool_entries
+        is_observed = bool(entries) or is_whole_service or node.health is Health.DOWN
+        return is_observed and not any(may_answer_clients(snapshot, node, entry) for entry in entries)
+    may_serve = _is_seen_by_peer(node) if isinstance(node, Member) else _may_have_answered(snapshot, node)
+    return node.health is Health.DOWN or (is_whole_service and _gives_no_answer(node) and not may_serve)
 
 
 def list_failing_backends(server: AppServer) -> set[str]:
@@ -116,9 +133,9 @@ def list_untested_servers(snapshot: Snapshot) -> set[str]:
         route = balancer.facts.find_backend(backend) if balancer else None
         if route and route.fault is Fault.ERRORS and route.traffic and not route.traffic.is_recovering:
             names |= {server.name for server, entry in pool if _has_just_returned(entry)}
-        if not snapshot.probes and not (route and route.traffic and route.traffic.window_s >= MIN_TESTING_TIME_S):
-            usual_errors = min((entry.errors or 0 for _, entry in pool if entry.serving), default=0)
-            names |= {server.name for server, entry in pool if _has_unexplained_errors(entry, usual_errors)}
+        is_new = not (route and route.traffic and route.traffic.window_s >= MIN_TESTING_TIME_S)
+        if is_new and not snapshot.probes and balancer and has_clients(snapshot, balancer) is not False:
+            names |= _find_suspect_servers(pool)
     return names
 
 
@@ -127,11 +144,17 @@ def _has_just_returned(entry: PoolMember) -> bool:
     return entry.serving and traffic is not None and traffic.needs_more_readings and not traffic.attempts
 
 
-def _has_unexplained_errors(entry: PoolMember, usual_errors: int) -> bool:
-    """Old errors are explained by a success since then."""
-    errors = entry.errors or 0
-    are_many = errors >= max(2 * usual_errors + MIN_FAILED_REQUESTS, MIN_SUSPECT_ERROR_RATIO * (entry.requests or 0))
-    return are_many and entry.serving and not (entry.traffic and entry.traffic.succeeded)
+def _find_suspect_servers(pool: Sequence[ServerEntry]) -> set[str]:
+    """Those with far more errors than the best of their peers. A success since then explains old errors."""
+    usual_errors = min((entry.errors or 0 for _, entry in pool if entry.serving), default=0)
+    fewest = 2 * usual_errors + MIN_FAILED_REQUESTS
+    return {
+        server.name
+        for server, entry in pool
+        if entry.serving
+        and (entry.errors or 0) >= max(fewest, MIN_SUSPECT_ERROR_RATIO * (entry.requests or 0))
+        and not any(each.traffic and each.traffic.succeeded for each in server.entries)
+    }
 
 
 def _read_server(snapshot: Snapshot, server: AppServer) -> Reading:
@@ -147,7 +170,7 @@ def _read_server(snapshot: Snapshot, server: AppServer) -> Reading:
     # The web server in front of a stopped application can still pass the checks, and answer with errors.
     if server.health is Health.UP or any(entry.serving and entry.backend in failing_backends for entry in entries):
         return Reading((State.FAILING,), is_waiting=is_waiting)
-    if is_stopped(snapshot, server.name):
+    if _is_proved_stopped(snapshot, server):
         return STOPPED
     checks = {entry.check for entry in entries if entry.checked}
     if server.health is Health.DOWN or checks == {Health.DOWN}:
@@ -170,11 +193,15 @@ def _read_member(snapshot: Snapshot, member: Member) -> Reading:
     if is_member_lost(snapshot, member):
         return Reading((State.DOWN,), is_lost=True)
     running = State.FAILING if member.had_backup_lock else State.WORKS
-    if any(view.health is Health.UP for _, view in member.seen_by):
+    if _is_seen_by_peer(member):
         return Reading((running, State.DOWN))
     if member.health is Health.DOWN:
         return Reading((State.DOWN,))
     return Reading((State.DOWN, running) if _gives_no_answer(member) else (running, State.DOWN))
+
+
+def _is_seen_by_peer(member: Member) -> bool:
+    return any(view.health is Health.UP for _, view in member.seen_by)
 
 
 def _read_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
@@ -213,14 +240,16 @@ def _guess_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
         faults = (State.DOWN, State.FAILING)
     node = snapshot.find_node(balancer.name)
     does_host_answer = (node is not None and node.health is Health.UP) or not _gives_no_answer(balancer)
-    may_have_answered = has_clients(snapshot, balancer) is not False and _is_site_reached(snapshot, balancer)
-    if may_have_answered or (does_host_answer and not has_failing_client_probe(balancer.name, snapshot)):
+    seems_to_run = does_host_answer and not has_failing_client_probe(balancer.name, snapshot)
+    if seems_to_run or _may_have_answered(snapshot, balancer):
         return Reading((State.WORKS, *faults))
     return Reading((*faults, State.WORKS))
 
 
-def _is_site_reached(snapshot: Snapshot, balancer: Balancer) -> bool:
+def _may_have_answered(snapshot: Snapshot, balancer: Balancer) -> bool:
     """Whether a probe that may lead to this load balancer gets an answer. An error is an answer too."""
+    if has_clients(snapshot, balancer) is False:
+        return False
     probes = (probe for probe in snapshot.probes if probe.balancer in ("", balancer.name))
     return any(probe.result is SuccessState.YES or probe.failure is ProbeFailure.ERROR for probe in probes)
 

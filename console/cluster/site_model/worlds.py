@@ -45,7 +45,12 @@ def list_worst_worlds(site: Site) -> list[World]:
     for group in site.server_groups:
         if group.reading.state is State.UNKNOWN:
             unknown |= dict.fromkeys(group.names, State.DOWN)
-    return [{**unknown, **world} for world in list_worlds(list_doubts(site.balancers))]
+    doubts = list_doubts(site.balancers)
+    for name in (name for doubt in doubts for name in doubt.names):
+        other_role = site.servers.get(name) or site.members.get(name)
+        if other_role and other_role.state is not State.WORKS:
+            unknown[name] = State.DOWN  # a world has one state for all roles of a node
+    return [{**world, **unknown} for world in list_worlds(doubts)]
 
 
 def find_worst_members(site: Site) -> World:

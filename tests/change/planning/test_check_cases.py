@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.change.actions.members import configuration
 from console.change.actions.pools.checks import check_capacity
-from console.change.operations.members.stop_checks import is_needed_for_write_concern, mark_outdated_members_unknown
+from console.change.operations.members.stop_checks import mark_outdated_members_unknown
 from console.change.planning.planner import find_reversal
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
@@ -214,14 +214,6 @@ def test_a_reversal_is_persisted_like_its_change_where_that_is_possible() -> Non
 @pytest.mark.parametrize("command", [HAND_OVER, "set-priority db2 priority=2"])
 def test_there_is_no_reversal_to_an_unknown_state(command: str) -> None:
     assert find_reversal(make_plan(CALM, command), SET(members=())) is None
-
-
-@pytest.mark.parametrize(
-    ("w", "lost", "needed"), [(2, "", False), (3, "", True), (3, "db4", False), ("custom", "", False)]
-)
-def test_when_the_default_write_concern_needs_a_member_without_a_vote(w: int | str, lost: str, needed: bool) -> None:
-    snapshot = with_lost(WITH_NON_VOTER, lost) if lost else WITH_NON_VOTER
-    assert is_needed_for_write_concern(with_default(snapshot, w), "db4") is needed
 
 
 def test_the_essential_checks_of_a_stop_are_not_marked_as_warnings() -> None:

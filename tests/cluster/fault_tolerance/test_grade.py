@@ -11,8 +11,6 @@ from console.cluster.prediction import (
     simulate_server_added,
     simulate_server_in_maint,
     simulate_server_ready,
-    simulate_server_removed,
-    simulate_weight,
 )
 from console.cluster.snapshot import Admin, BalancerFacts, Fault, Health, Member, Route, Severity, Traffic
 from tests.cluster.fault_tolerance.grades import assess_impact
@@ -28,6 +26,7 @@ from tests.cluster.pictures import (
     with_members,
     with_pools,
     with_spare_server,
+    without_server,
 )
 from tests.cluster.pictures import with_server as server_with
 
@@ -116,7 +115,7 @@ def test_an_added_spare_server_is_counted() -> None:
 
 
 def test_a_removed_server_is_not_part_of_the_capacity() -> None:
-    left = simulate_server_removed(calm(), "app2")
+    left = without_server(calm(), "app2")
     assert (
         measure_redundancy(left).servers_up,
         measure_redundancy(left).non_backup_server_count,
@@ -126,7 +125,7 @@ def test_a_removed_server_is_not_part_of_the_capacity() -> None:
 
 @pytest.mark.parametrize(("weight", "serving", "capacity"), [(0, 2, 1.0), (50, 3, 1.0), (100, 3, 1.0)])
 def test_a_server_with_weight_zero_serves_no_clients(weight: int, serving: int, capacity: float) -> None:
-    now = measure_redundancy(simulate_weight(calm(), "app2", weight))
+    now = measure_redundancy(with_pools(calm(), "app2", weight=weight))
     assert (now.servers_up, now.serving_weight_fraction) == (serving, capacity)
 
 

@@ -5,9 +5,11 @@ import re
 from pathlib import Path
 
 import console
+from console.cluster.fault_tolerance.impact import Impact
 
 SOURCE = Path(console.__file__).parent
 GRADER = SOURCE / "cluster" / "fault_tolerance"
+GRADED_FIELDS = set(Impact.__struct_fields__) - {"before"}
 
 
 def list_grading_calls(text: str) -> list[int]:
@@ -16,9 +18,8 @@ def list_grading_calls(text: str) -> list[int]:
     for call in (node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Call)):
         name = ast.unparse(call.func)
         values = {keyword.arg: ast.unparse(keyword.value) for keyword in call.keywords}
-        changes_impact = (
-            name == "replace" and re.search(r"\bimpact$", ast.unparse(call.args[0])) and values.keys() != {"before"}
-        )
+        is_impact = name == "replace" and re.search(r"\bimpact$", ast.unparse(call.args[0]))
+        changes_impact = is_impact and not GRADED_FIELDS.isdisjoint(values)
         if name == "Impact" or changes_impact or "SafetyGrade." in values.get("grade", ""):
             lines.append(call.lineno)
     return lines

@@ -7,12 +7,23 @@ from console.cluster.headroom.headroom import count_needed_servers, measure_head
 from console.cluster.headroom.recommendations import SCALE_OUT_REASON, Advice, advise
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.prediction import simulate_member_down, simulate_server_removed
+from console.cluster.prediction import simulate_member_down
 from console.cluster.sizing import GB
 from console.cluster.snapshot import AppServer, Health, Load, Node, ServerLoad, Size, Snapshot, SpareMember
 from console.cluster.views import HostView, SizeView
 from plugins.passwork import SIZING_GUIDE
-from tests.cluster.pictures import AT, calm, draining, empty, unknown, with_member, with_members, with_node, with_pools
+from tests.cluster.pictures import (
+    AT,
+    calm,
+    draining,
+    empty,
+    unknown,
+    with_member,
+    with_members,
+    with_node,
+    with_pools,
+    without_server,
+)
 
 PEAK = Load(
     window_s=900.0,
@@ -116,7 +127,7 @@ def test_unknown_cpu_use_gives_advice_on_how_to_measure_it() -> None:
 
 
 def test_a_single_server_gets_a_second_one_instead_of_more_cpus() -> None:
-    alone = busy(simulate_server_removed(simulate_server_removed(calm(), "app2"), "app3"))
+    alone = busy(without_server(without_server(calm(), "app2"), "app3"))
     advice = first(alone)
     assert advice.message == "Add one application server."
     assert advice.reasons[0] == "2 are needed to tolerate the loss of one, the cluster has 1"
@@ -236,7 +247,7 @@ def test_headroom_is_shown_with_one_node_lost() -> None:
 
 
 def test_missing_headroom_is_shown() -> None:
-    alone = busy(simulate_server_removed(simulate_server_removed(calm(), "app2"), "app3"))
+    alone = busy(without_server(without_server(calm(), "app2"), "app3"))
     rows = {one.label: (one.current, one.after_node_loss, one.is_sufficient) for one in measure_headroom(alone)}
     assert rows["application servers in service"] == ("1", "0", False)
     assert rows["requests/s on the busiest server at the peak"] == ("90", "none left", False)

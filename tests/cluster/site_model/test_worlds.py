@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from console.cluster.fault_tolerance.harm import describe_harm
-from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint, simulate_weight
+from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.repair.outage import Gain, Lack, Outage
 from console.cluster.site_model.readings import State
 from console.cluster.site_model.site import MAJORITY_WRITES, WRITES, read_site
@@ -125,6 +125,6 @@ def test_an_action_restores_only_the_backends_that_lack_a_server() -> None:
     outage = Outage(with_pools(weightless, "app2", backend="web", admin=Admin.MAINT))
     assert {Lack("servers", "app"), Lack("servers", "web")} <= outage.lacks
     assert outage.measure_gain(outage.site.snapshot, set()) == Gain()
-    assert outage.measure_gain(simulate_weight(outage.site.snapshot, "app2", 100), set()).likeliest == 1
+    assert outage.measure_gain(with_pools(outage.site.snapshot, "app2", weight=100), set()).likeliest == 1
     assert outage.measure_gain(outage.site.snapshot, {"app1"}).likeliest == 2
     assert not Outage(calm())

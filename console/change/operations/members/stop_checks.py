@@ -88,13 +88,6 @@ def check_stop_is_safe_for_data(snapshot: Snapshot, name: str) -> tuple[Check, .
     )
 
 
-def is_needed_for_write_concern(snapshot: Snapshot, name: str) -> bool:
-    """Whether the default write concern has no spare member without this one, even if it has no vote."""
-    before = measure_quorum(snapshot.replica_set).write_concern_margin
-    after = measure_quorum(simulate_member_down(snapshot, name).replica_set).write_concern_margin
-    return before is not None and after is not None and after < min(before, 1)
-
-
 def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
     """By default, an index build ends only when every voting member with data has finished it."""
     builders = snapshot.replica_set.members if member.voting and member.data_bearing else (member,)

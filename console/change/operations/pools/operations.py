@@ -12,7 +12,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.change.values.operation import Operation
-from console.cluster.prediction import simulate_server_added
+from console.cluster.prediction import follow_ready_source, simulate_server_added
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 from console.instances.plugin_instances import PluginInstances
@@ -111,8 +111,11 @@ class SetAdminState(Immutable, _PoolChange, Operation, tag="SetAdmin"):
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         admins = dict(self.states)
         agents = dict(self.agents)
+        sources = {(each.balancer, f"{each.backend}/{each.server}") for each in admins if admins[each] is Admin.READY}
 
         def set_state(entry: BackendServer, pool: PoolMember) -> PoolMember:
+            if (pool.balancer, pool.state_source) in sources:
+                pool = follow_ready_source(pool)
             if entry not in admins:
                 return pool
             agent = None if pool.agent is None else agents.get(entry, admins[entry] is Admin.READY)
