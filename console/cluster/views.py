@@ -55,6 +55,8 @@ class BalancerView(Immutable, kw_only=True):
     balancer: str
     health: Health
     reason: str = ""
+    is_managed: bool = True
+    """False if the plugin reads the servers, because it cannot reach the load balancer itself."""
     version: str = ""
     uptime_s: Uncompared[int | None] = None
     process_id: int | None = None

@@ -90,4 +90,4 @@ class BalancerCheckTracker:
 
 
 def _list_results(pools: tuple[PoolMember, ...]) -> list[Health]:
-    return [pool.check for pool in pools]
+    return [pool.check for pool in pools if not pool.is_assumed]

@@ -41,7 +41,8 @@ def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: st
 
 def require_balancers_configured(plugins: PluginInstances, before: Snapshot) -> None:
     """Raises PlanError if the run has used a load balancer that this console would leave out."""
-    if unknown := [balancer.name for balancer in before.balancers if balancer.name not in plugins.balancers]:
+    configured = (balancer for balancer in before.balancers if balancer.is_managed or balancer.plugin)
+    if unknown := [balancer.name for balancer in configured if balancer.name not in plugins.balancers]:
         raise PlanError(f"your cluster file lacks {join_names(unknown)}")
 
 

@@ -69,7 +69,7 @@ def _confirm_timeout(probe: Probe) -> Probe:
 def _is_only_one_balancer_silent(snapshot: Snapshot) -> bool:
     """The same read of a peer succeeds. No other node can report a load balancer."""
     silent = [part for tier in _list_tiers(snapshot) for part in tier if is_unresponsive(part)]
-    has_working_peer = any(balancer.health is Health.UP for balancer in snapshot.balancers)
+    has_working_peer = any(balancer.health is Health.UP for balancer in snapshot.managed_balancers)
     return has_working_peer and len(silent) == 1 and isinstance(silent[0], Balancer)
 
 
@@ -152,4 +152,5 @@ def is_unresponsive(part: AppServer | Balancer | Member) -> bool:
 
 
 def _list_tiers(snapshot: Snapshot) -> list[tuple[AppServer | Balancer | Member, ...]]:
-    return [tier for tier in (snapshot.balancers, snapshot.replica_set.members, snapshot.app_servers) if tier]
+    tiers = snapshot.managed_balancers, snapshot.replica_set.members, snapshot.app_servers
+    return [tier for tier in tiers if tier]

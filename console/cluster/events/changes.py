@@ -81,7 +81,7 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[_Difference]:
     return (
         *_diff_health("app", before.app_servers, after.app_servers),
         *_diff_entries(before, after),
-        *_diff_health("balancer", before.balancers, after.balancers),
+        *_diff_health("balancer", before.managed_balancers, after.managed_balancers),
         *_diff_reloads(before, after),
         *_diff_addresses(before, after),
         *_diff_health("replica_set", before.replica_set.members, after.replica_set.members),
@@ -134,7 +134,7 @@ def _diff_entries(before: Snapshot, after: Snapshot) -> Iterator[_Difference]:
         if old.admin is not new.admin:
             message = f"{new.server} is set to {new.admin} in {new.backend} on {new.balancer}, was {old.admin}"
             yield _Difference("admin", "app", path, old.admin, new.admin, message)
-        if old.check is not new.check:
+        if old.check is not new.check and not new.is_assumed:
             reason = f": {new.check_says}" if new.check_says and new.check is not Health.UP else ""
             message = f"{new.server} is {new.check} in {new.backend} on {new.balancer}, was {old.check}{reason}"
             yield _Difference("check", "app", path, old.check, new.check, message)

@@ -55,7 +55,7 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
     """There are fewer than two load balancers. One alone is a single point of failure."""
     total = len(snapshot.balancers)
-    if total < MIN_BALANCERS:
+    if total < MIN_BALANCERS and not snapshot.unmanaged_balancer:
         text = f"{pluralize(total, 'load balancer')}: {MIN_BALANCERS} are needed to tolerate the loss of one."
         yield make_warning(snapshot.cluster, text)
 
@@ -206,8 +206,9 @@ def detect_check_ignoring_body(snapshot: Snapshot) -> Iterator[Finding]:
     Info if the console cannot tell whether the check also tests the body.
     """
     for server in snapshot.app_servers:
-        status_only = [entry for entry in server.entries if entry.checked and entry.check_reads_body is False]
-        unknown = [entry for entry in server.entries if entry.checked and entry.check_reads_body is None]
+        checked = [entry for entry in server.entries if entry.checked and not entry.is_assumed]
+        status_only = [entry for entry in checked if entry.check_reads_body is False]
+        unknown = [entry for entry in checked if entry.check_reads_body is None]
         if status_only:
             text = (
                 f"The health check of {server.name} in {join_backend_names(status_only)} tests only the status code, "

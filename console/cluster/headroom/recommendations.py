@@ -159,7 +159,7 @@ def _advise_on_servers(snapshot: Snapshot) -> Iterator[Advice]:
 
 
 def _advise_on_balancers(snapshot: Snapshot) -> Iterator[Advice]:
-    if (total := len(snapshot.balancers)) < MIN_BALANCERS:
+    if (total := len(snapshot.balancers)) < MIN_BALANCERS and not snapshot.unmanaged_balancer:
         reason = f"{MIN_BALANCERS} are needed to tolerate the loss of one, the cluster has {total}"
         message = f"Add {_format_count_as_word(MIN_BALANCERS - total, 'load balancer')}."
         yield Advice("balancers", message, reasons=(reason,))

@@ -51,6 +51,7 @@ from console.cluster.merging.pools import (
     update_states_lost_on_reload,
 )
 from console.cluster.merging.stability import FlapDetector, ProcessTracker, UptimeCorrector
+from console.cluster.merging.unmanaged import add_implicit_balancer, assume_checks
 from console.cluster.observed import LatestObservations, Observation, assess_health, get_source_key
 from console.cluster.snapshot import (
     Availability,
@@ -319,12 +320,16 @@ class ObservationStore:
         replica_set = self._syncs.add_rates(add_old_data(replica_set, get_all(OldDataView)), now_s)
         reads = get_all(BalancerView)
         matched = match_pool_members(app_nodes, merge_pool_members(reads, self._lost_states, now_s, stale_after_s))
-        servers = self._servers.merge(layout, get_all(HealthView), matched, now_s)
+        servers, balancers = add_implicit_balancer(
+            layout,
+            self._servers.merge(layout, get_all(HealthView), matched, now_s),
+            merge_balancers(layout, reads, self._reloads, now_s),
+        )
+        servers = assume_checks(servers, balancers)
         # Spare servers in no pool are not counted; one that is in a pool is a normal server.
         unused = {server.name for server in servers if not server.entries} & {n.name for n in layout.nodes if n.spare}
         hosts = self._nodes.merge(layout, get_all(HostView), get_all(ServiceView), get_all(SizeView), now_s)
         hosts = add_data_disk_usage(hosts, replica_set.members)
-        balancers = merge_balancers(layout, reads, self._reloads, now_s)
         balancers = add_failover_state(balancers, layout, get_all(FailoverStatus), now_s, self._site_recovered_s)
         problems = {**roster.identity_problems, **matched.identity_problems}
         snapshot = Snapshot(

@@ -179,6 +179,7 @@ def _merge_balancer(
     return Balancer(
         name=config.name,
         plugin=config.plugin,
+        is_managed=view.is_managed,
         address=node.address if node else "",
         domain=node.failure_domain if node else "",
         health=aged.health,

@@ -66,6 +66,8 @@ class FaultTolerance(Immutable, kw_only=True):
     """Whole machines, whichever they are; None if each machine has one role."""
     must_clients_switch: bool = False
     """There is no virtual address, so a load balancer can be lost only if its clients find another one themselves."""
+    are_balancers_known: bool = True
+    """False if the load balancer is not managed; `balancers` is then 0, and is not shown."""
 
     @property
     def lowest_count(self) -> int:
@@ -75,6 +77,8 @@ class FaultTolerance(Immutable, kw_only=True):
     @property
     def description(self) -> str:
         counts = {"application server": self.app_servers, "member": self.members, "load balancer": self.balancers}
+        if not self.are_balancers_known:
+            del counts["load balancer"]
         if self.machines is not None:
             counts["machine"] = self.machines
         return ", ".join(pluralize(count, noun) for noun, count in counts.items())
@@ -83,7 +87,8 @@ class FaultTolerance(Immutable, kw_only=True):
     def short_description(self) -> str:
         if self.machines is not None:
             return pluralize(self.machines, "machine")
-        return f"{self.balancers} lb, {self.app_servers} app, {self.members} db"
+        balancers = f"{self.balancers} lb, " if self.are_balancers_known else ""
+        return f"{balancers}{self.app_servers} app, {self.members} db"
 
 
 class Lease(Immutable, kw_only=True):
@@ -268,6 +273,16 @@ class Snapshot(Immutable, kw_only=True):
         """Whether anything has been read at least once."""
         tiers = (self.app_servers, self.balancers, self.replica_set.members, self.nodes)
         return not any(tiers) or any(part.age_s is not None for tier in tiers for part in tier)
+
+    @property
+    def managed_balancers(self) -> tuple[Balancer, ...]:
+        """Only their health is an observation, and only they can be counted, changed or lost."""
+        return tuple(balancer for balancer in self.balancers if balancer.is_managed)
+
+    @property
+    def unmanaged_balancer(self) -> Balancer | None:
+        """If the site has one, it is the only load balancer."""
+        return next((balancer for balancer in self.balancers if not balancer.is_managed), None)
 
     @property
     def lease_expiry_text(self) -> str:

@@ -96,6 +96,12 @@ class PoolMember(Immutable, kw_only=True):
     """Set by the console: it is not ready, and its counter has just shown a new request."""
     checked: bool = True
     """A health check is configured for this server."""
+    can_be_checked: bool = True
+    """False if its load balancer has no active health checks at all."""
+    is_assumed: bool = False
+    """Its load balancer is not managed, so `check` only repeats this console's own health check."""
+    flag_wait_s: float | None = None
+    """Its state is a flag on the server, which the load balancer gets this long to notice; None: it has no flag."""
     check_reads_body: bool | None = None
     """The check tests more than the status code; None if unknown."""
     retry_interval_s: float | None = None
@@ -154,6 +160,15 @@ class PoolMember(Immutable, kw_only=True):
         """It takes new clients; a backup does so when no regular server is usable."""
         usable = self.check is not Health.DOWN and not self.stopping and self.weight > 0
         return self.known and self.admin is Admin.READY and usable and not self.unpublished
+
+    @property
+    def has_flag(self) -> bool:
+        return self.flag_wait_s is not None
+
+    @property
+    def is_always_ready(self) -> bool:
+        """Nothing can take it out of service: it gets requests until its load balancer notices a failure."""
+        return self.is_assumed and not self.has_flag
 
     @property
     def saves_state(self) -> bool:
@@ -316,6 +331,16 @@ class AppServer(Immutable, kw_only=True):
         return self.health is Health.UP and bool(serving) and not any(entry.fault for entry in serving)
 
     @property
+    def has_flag(self) -> bool:
+        """A flag on it takes it out of a load balancer that is not managed."""
+        return any(entry.has_flag for entry in self.entries)
+
+    @property
+    def is_always_ready(self) -> bool:
+        """Its load balancer is not managed, and it has no flag."""
+        return any(entry.is_always_ready for entry in self.entries)
+
+    @property
     def known_pool_entries(self) -> list[PoolMember]:
         """Its entries on the load balancers that answer."""
         return [entry for entry in self.entries if entry.known]
@@ -353,6 +378,8 @@ class Balancer(Immutable, kw_only=True):
 
     name: str
     plugin: str = ""
+    is_managed: bool = True
+    """False: this console can neither read nor change it. UP then only means that its entries count."""
     address: str = ""
     domain: str = ""
     health: Health = Health.UNKNOWN

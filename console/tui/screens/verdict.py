@@ -119,6 +119,8 @@ def _describe_losses(limit: FaultTolerance) -> list[Cell]:
         return [Cell(text if limit.machines else "cannot lose another machine", styles.MUTED)]
     counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
     texts = {tier: pluralize(count, tier) + (condition if tier == "balancer" else "") for tier, count in counts.items()}
+    if not limit.are_balancers_known:
+        del counts["balancer"]
     forms = counts, [min(reversed(counts), key=counts.__getitem__)]
     return [Cell(f"can lose {', '.join(texts[tier] for tier in form)}", styles.MUTED) for form in forms]
 

@@ -143,7 +143,8 @@ class DashboardParts:
         related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""
         keys = [*make_key_hint(self._get_key("dashboard.step"), "next step")] if self.offers_step else []
         keys += make_key_hint(self._get_key("view.findings"), f"details{related}")
-        if not any(node.health is Health.UP for node in snapshot.balancers) and not snapshot.replica_set.voters_up:
+        reaches_balancer = any(node.health is Health.UP for node in snapshot.managed_balancers)
+        if not reaches_balancer and not snapshot.replica_set.voters_up:
             keys += make_key_hint(self._get_key("view.connections"), "opens the connection test")
         elif self.offers_errors:
             keys += make_key_hint(self._get_key("dashboard.logs"), "errors of all nodes")
