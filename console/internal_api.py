@@ -4,9 +4,17 @@ These names can change in any version. A new helper belongs here, because each n
 """
 
 from console.cluster.identity.address import is_loopback as is_loopback
+from console.cluster.identity.address import join_address as join_address
+from console.cluster.merging.unmanaged import IMPLICIT_BACKEND_NAME as IMPLICIT_BACKEND_NAME
+from console.cluster.merging.unmanaged import make_assumed_entry as make_assumed_entry
 from console.cluster.snapshot.bypass import RECENT_REQUEST_S as RECENT_REQUEST_S
 from console.cluster.text import pluralize as pluralize
 from console.ports.bundled_shell import ForwardingForbidden as ForwardingForbidden
 from console.ports.bundled_shell import RefusedForwarding as RefusedForwarding
+from console.ports.flags import COUNTED_PROBE_AGENT as COUNTED_PROBE_AGENT
+from console.ports.flags import FLAGGED_STATUS as FLAGGED_STATUS
+from console.ports.flags import CheckAnswer as CheckAnswer
+from console.ports.flags import LoggedRequests as LoggedRequests
+from console.ports.flags import RequestsInFlight as RequestsInFlight
 from console.ports.protocols.reboot import Kernels as Kernels
 from console.values.reason import TUNNEL_FAILURES as TUNNEL_FAILURES

@@ -26,6 +26,7 @@ from plugins._shared.http.settings import (
 from plugins._shared.http.stream import Request, send_request
 from plugins._shared.text import fetch_raw_document, format_response
 
+USER_AGENT = "watchkeeper"
 STATUS_CODE_UPPER_BOUND = 1000
 MIN_MASKED_SECRET_LENGTH = 4
 """Masking shorter secrets would also mask status codes."""
@@ -97,6 +98,7 @@ class HealthCheckClient:
         json: object = None,
         read: bool = True,
         connect_to: str = "",
+        user_agent: str = USER_AGENT,
     ) -> Response:
         """Any answer of the server; its body only with `read`, or after a status 5xx. Raises RequestError.
 
@@ -114,7 +116,7 @@ class HealthCheckClient:
             "Host": settings.host or (host if port == default_port else f"{host}:{port}"),
             "Accept": accept,
             "Accept-Encoding": "identity",  # a small compressed answer could expand to a very large one
-            "User-Agent": "watchkeeper",
+            "User-Agent": user_agent,
             **({} if json is None else {"Content-Type": "application/json"}),
             **({"Content-Length": str(len(body))} if body or method == "POST" else {}),
         }

@@ -8,9 +8,10 @@ from http import HTTPStatus
 from urllib.parse import unquote, urljoin, urlsplit
 
 from console.api import Context, ProbeFailure, ProbeReply, ShellError, fetch_certificate, open_connection
+from console.internal_api import COUNTED_PROBE_AGENT
 from plugins._shared.http.chain_check import find_chain_defect
 from plugins._shared.http.settings import EndpointSettings, RequestError, Response
-from plugins.http import CheckSettings, HealthCheckClient, parse_statuses
+from plugins.http import USER_AGENT, CheckSettings, HealthCheckClient, parse_statuses
 
 FINAL_STATUSES = range(200, 600)
 SUCCESS_STATUSES = range(200, 300)
@@ -98,10 +99,16 @@ class URLProbe:
         return await self.look_at(self._host)
 
     async def look_at(self, address: str) -> ProbeReply:
+        return await self._request(address, USER_AGENT)
+
+    async def send_counted_request(self) -> ProbeReply:
+        return await self._request(self._host, COUNTED_PROBE_AGENT)
+
+    async def _request(self, address: str, user_agent: str) -> ProbeReply:
         read = bool(self._text)
         try:
             response = await self._client.request(
-                "GET", self._host, self._port, query=self._query, read=read, connect_to=address
+                "GET", self._host, self._port, query=self._query, read=read, connect_to=address, user_agent=user_agent
             )
         except RequestError as problem:
             cause = problem.__context__

@@ -1,6 +1,6 @@
 """Application servers, load balancers, probes and journal copies in the connection test."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from http import HTTPStatus
 from inspect import signature
@@ -10,6 +10,7 @@ from console.cluster.identity.nodes import NodeIndex
 from console.cluster.identity.servers import match_pool_members
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health, ProbeFailure
+from console.cluster.snapshot.inspection import Verification
 from console.cluster.views import BalancerView
 from console.config.clusterfile import ClusterFile
 from console.config.probe_urls import REPEATED_CHECK_FIX, REPEATED_CHECK_PROBLEM, repeats_health_check
@@ -26,12 +27,17 @@ from console.instances.prober import (
     INCONCLUSIVE_FIX,
     Prober,
 )
+from console.ports.capabilities import supports
+from console.ports.flags import KeepsFlags
 from console.ports.protocols import BalancerPort, JournalCopy, NotKept, ReadsBack
+from console.system.tasks import run_together
 from console.values.reason import TUNNEL_FAILURES, ReasonCode, classify
 from console.values.times import format_date
 
 BALANCER_ATTEMPTS = 4
 """The first deadlines may include the login to its host, which takes seconds through a busy gateway."""
+SETUP_TIMEOUT_S = 30.0
+"""For a test of the flags, which includes the login to a host and several commands there."""
 WRONG_ADDRESS_FIX = "Correct its address in the cluster file"
 WRONG_PATH_FIX = "Correct `path` in the [health] table, or read the log of the server"
 FIX_BY_FAILURE = {
@@ -96,12 +102,26 @@ async def _test_balancer(
     runner: ConnectionTester, name: str, port: BalancerPort, nodes: NodeIndex, others: list[BalancerView]
 ) -> None:
     """`others` are the load balancers that were tested before."""
-    if view := await runner.read(name, "answers", partial(_check_answers, port)):
+    if supports(port, KeepsFlags):
+        tests = [
+            (node.name, *test) for node in nodes if not node.spare for test in port.list_setup_tests(node.name).items()
+        ]
+        await run_together(
+            *(runner.run(node, title, partial(_check_setup, test), SETUP_TIMEOUT_S) for node, title, test in tests)
+        )
+    elif view := await runner.read(name, "answers", partial(_check_answers, port)):
         before = tuple(others)
         others.append(view)  # the tests run at the same time
         await runner.run(name, "changes", partial(_check_writable, view, before))
         await runner.run(name, "backends", partial(_check_backends, view))
         await runner.run(name, "servers", partial(_check_servers, view, nodes))
+
+
+async def _check_setup(test: Callable[[], Awaitable[Verification]]) -> str:
+    result = await test()
+    if not result.is_passed:
+        raise (CheckWarned if result.is_passed is None else CheckFailed)(result.detail, result.fix)
+    return result.detail
 
 
 async def _check_answers(port: BalancerPort) -> tuple[BalancerView, str]:

@@ -22,7 +22,7 @@ BALANCER_SUITE: Suite[BalancerFixture] = Suite("balancer")
 async def every_server_of_every_backend_is_reported(subject: BalancerFixture) -> None:
     view = await subject.read_view()
     expect(view.writable is True, f"expected the load balancer to be writable, got {view.writable}: {view.reason}")
-    expect(view.process_id, "expected a process ID, which shows restarts")
+    expect(view.process_id or not view.is_managed, "expected a process ID, which shows restarts")
     keys = {(server.backend, server.server) for server in view.servers}
     expect(keys == set(subject.initial_servers), f"expected {sorted(subject.initial_servers)}, got {sorted(keys)}")
     balancers = {server.balancer for server in view.servers}

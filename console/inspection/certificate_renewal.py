@@ -54,12 +54,14 @@ class RenewalInspector:
         self._snapshot = snapshot
 
     async def inspect_tls_end(self, question: Question) -> Inspection:
-        groups = await run_together(*(self._read_files(balancer.name) for balancer in self._snapshot.balancers))
+        balancers = self._snapshot.managed_balancers
+        groups = await run_together(*(self._read_files(balancer.name) for balancer in balancers))
         files = [file for group in groups for file in group]
         if not any(map(self._has_port_of_probe, files)) and await self._is_passed_through():
             return Inspection(request=question.request, tls_role="app")
         if not files:
-            raise Refused("no load balancer or server has the certificate that the probe gets")
+            fix = ": ask the owner of the load balancer to renew it" if self._snapshot.unmanaged_balancer else ""
+            raise Refused(f"no load balancer or server has the certificate that the probe gets{fix}")
         return Inspection(request=question.request, tls_role="balancer")
 
     async def inspect_files(self, question: Question) -> Inspection:

@@ -64,7 +64,7 @@ def choose_nodes(snapshot: Snapshot, selected: str = "") -> NodeSample:
     def rank(name: str) -> tuple[bool, ...]:
         return name != selected, name not in quoted, name not in subjects, name in serving
 
-    tiers = (snapshot.app_servers, snapshot.replica_set.members, snapshot.balancers)
+    tiers = (snapshot.app_servers, snapshot.replica_set.members, snapshot.managed_balancers)
     turns = zip_longest(*(sorted((node.name for node in tier), key=rank) for tier in tiers))
     names = list(dict.fromkeys(filter(None, chain([selected], *turns))))
     return NodeSample(tuple(names[:MAX_ASKED_NODES]), len(names[MAX_ASKED_NODES:]))

@@ -13,6 +13,7 @@ from console.config.clusterfile import ClusterFile, ClusterFileError, get_journa
 from console.instances.log_reader import LogReader, make_log_reader
 from console.instances.prober import Prober
 from console.instances.service_group import ServiceGroup
+from console.ports.flags import KeepsFlags
 from console.ports.interface import add_result_type_check
 from console.ports.plugins import Context, PluginError
 from console.ports.protocols import (
@@ -97,6 +98,17 @@ class PluginFactory:
                 plugins[node.name] = self.make(port, table, cluster.roles.locate_setting(node, index, port), node.name)
         return plugins
 
+    def make_balancers(self) -> dict[str, Any]:
+        tables = self._file.table.balancers
+        balancers = {}
+        for index, table in enumerate(tables):
+            key_path = f"$.balancers[{index}]"
+            balancers[table["name"]] = self.make("balancer", table, key_path, table["name"])
+            if len(tables) > 1 and isinstance(balancers[table["name"]], KeepsFlags):
+                problem = "a flag acts on all load balancers that check the server: keep only this [[balancers]] table"
+                raise ClusterFileError(f"{self._file.path}: {key_path}: {problem}")
+        return balancers
+
     def make_installation_readers(self, health: object) -> dict[str, Any]:
         cluster = self._file.table
         defaults = health.get_application_defaults() if isinstance(health, DescribesApplication) else {}
@@ -172,10 +184,7 @@ class PluginInstances(Immutable, kw_only=True):
         health = factory.make_optional("health", table.health)
         copies = {get_journal_copy_name(copy): copy for copy in table.journal}
         return cls(
-            balancers={
-                entry["name"]: factory.make("balancer", entry, f"$.balancers[{index}]", entry["name"])
-                for index, entry in enumerate(table.balancers)
-            },
+            balancers=factory.make_balancers(),
             replica_set=factory.make_optional("replica_set", table.replica_set, table.name),
             health=health,
             installation_readers=factory.make_installation_readers(health),

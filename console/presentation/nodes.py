@@ -27,6 +27,7 @@ from console.presentation.states import (
     STATUS_BY_HEALTH,
     classify_member,
     format_age,
+    present_balancer_health,
     present_peers,
     present_pool_member,
 )
@@ -113,6 +114,8 @@ def _present_server(server: AppServer) -> list[Section]:
 
 
 def _describe_entry(entry: PoolMember) -> str:
+    if entry.is_assumed:
+        return f"flag: {entry.flag_problem}; check: " if entry.flag_problem else "check: "
     sessions = entry.sessions
     facts = [
         *_list_problems(entry),
@@ -143,6 +146,8 @@ def _describe_frontend(route: Route) -> str:
 
 
 def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
+    if not balancer.is_managed:
+        return _present_unmanaged_balancer(balancer)
     refusal = f"no: {balancer.read_only_reason or 'the connection is read-only'}"
     servers = (server for server in snapshot.app_servers if any(p.balancer == balancer.name for p in server.entries))
     facts: dict[str, object] = {
@@ -157,6 +162,17 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
         "servers": [server.name for server in servers],
     }
     return _collect_facts(balancer, "health", facts)
+
+
+def _present_unmanaged_balancer(balancer: Balancer) -> Section:
+    facts = {
+        "unknown": "its state, its counters, and whether it has a standby",
+        "assumed": "it checks the servers, and sends clients to those that pass",
+        "drain": f"with the plugin {balancer.plugin}" if balancer.plugin else "see `help use-any-load-balancer`",
+    }
+    return Section(
+        "Facts", [Row("health", balancer.reason, present_balancer_health(balancer)), *make_labelled_rows(facts)]
+    )
 
 
 def _describe_router(router: VirtualRouter) -> str:

@@ -2,6 +2,7 @@
 
 from console.cluster.snapshot import (
     Admin,
+    Balancer,
     Finding,
     Health,
     Member,
@@ -18,6 +19,7 @@ STATUS_BY_HEALTH = {
     Health.DOWN: Status("down", StatusLevel.FAILED),
     Health.UNKNOWN: Status("unknown", StatusLevel.UNKNOWN),
 }
+UNMANAGED_STATUS = Status("not managed", StatusLevel.QUIET)
 SPARE_NODE_STATUS = Status("spare", StatusLevel.OFF)
 SEVERITY_BY_MEMBER_STATE = {
     **dict.fromkeys((MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER), StatusLevel.OK),
@@ -48,9 +50,20 @@ def classify_pool_member(admin: Admin, check: Health) -> StatusLevel:
     return STATUS_BY_HEALTH[check].severity
 
 
+def get_shown_check(entry: PoolMember) -> Health:
+    """Where the load balancer can give no result, none is missing: the server's own health is shown beside it."""
+    return entry.check if entry.can_be_checked and not entry.is_assumed else Health.UP
+
+
+def present_balancer_health(balancer: Balancer) -> Status:
+    """One that is not managed is never called up, because nothing has read it."""
+    is_assumed = not balancer.is_managed and balancer.health is Health.UP
+    return UNMANAGED_STATUS if is_assumed else STATUS_BY_HEALTH[balancer.health]
+
+
 def present_pool_member(entry: PoolMember, prefix: str = "") -> Row:
     """The state of a server in one backend, and the result of its health check there."""
-    level = classify_pool_member(entry.admin, entry.check)
+    level = classify_pool_member(entry.admin, get_shown_check(entry))
     if not entry.known:
         level = StatusLevel.UNKNOWN
     elif entry.fault:

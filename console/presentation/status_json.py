@@ -9,6 +9,7 @@ from console.cluster.snapshot import (
     Balancer,
     FaultTolerance,
     Finding,
+    Health,
     Hold,
     Lease,
     Member,
@@ -175,7 +176,8 @@ def _balancer_to_json(balancer: Balancer) -> dict[str, Any]:
     return {
         "name": balancer.name,
         "plugin": balancer.plugin,
-        "health": str(balancer.health),
+        "managed": balancer.is_managed,
+        "health": str(balancer.health if balancer.is_managed else Health.UNKNOWN),
         "reason": balancer.reason,
         "version": balancer.version,
         "uptime_s": balancer.uptime_s,

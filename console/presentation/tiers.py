@@ -23,9 +23,12 @@ from console.presentation.rows import Status, StatusLevel, format_number, format
 from console.presentation.states import (
     SPARE_NODE_STATUS,
     STATUS_BY_HEALTH,
+    UNMANAGED_STATUS,
     classify_member,
     classify_pool_member,
     format_age,
+    get_shown_check,
+    present_balancer_health,
 )
 from console.values.duration import format_rounded_duration
 from console.values.freshness import is_not_read_yet
@@ -125,16 +128,20 @@ def present_servers(snapshot: Snapshot) -> TierTable:
     def present_share(server: AppServer) -> TableValue:
         return Usage(_sum_requests_per_s(server), snapshot.load.requests_per_s, is_limit=False)
 
+    def if_counted(title: str, read: Callable[[AppServer], TableValue]) -> TierColumn:
+        return TierColumn(ShortForm(title, read) if is_counted else None)
+
+    is_counted = snapshot.may_count_requests
     columns = [
         TierColumn(ShortForm("health", present_health), LongForm("health", _describe_health)),
         *(TierColumn(ShortForm(name, partial(present_state, balancer=name))) for name in list_balancer_names(snapshot)),
         TierColumn(long=LongForm("pools", partial(_describe_pools, show_weight=bool(reweighted)))),
         TierColumn(long=LongForm("sessions", lambda server: format_number(server.sessions, "{}", "-"))),
-        TierColumn(ShortForm("req/s", lambda server: _present_number(_sum_requests_per_s(server)))),
-        TierColumn(ShortForm("err", _present_errors)),
+        if_counted("req/s", lambda server: _present_number(_sum_requests_per_s(server))),
+        if_counted("err", _present_errors),
         _make_response_time_column(snapshot),
-        TierColumn(ShortForm("sess", _present_sessions)),
-        TierColumn(ShortForm("traffic", present_share)),
+        if_counted("sess", _present_sessions),
+        if_counted("traffic", present_share),
         TierColumn(ShortForm("wgt", present_weight) if reweighted else None),
         AGE_COLUMN,
     ]
@@ -143,6 +150,9 @@ def present_servers(snapshot: Snapshot) -> TierTable:
 
 def present_balancers(snapshot: Snapshot) -> TierTable:
     """Each balancer process, and its virtual address if any of them has one."""
+    if snapshot.unmanaged_balancer:
+        column = TierColumn(ShortForm("status", present_balancer_state), LongForm("health", _describe_unmanaged))
+        return TierTable("balancer", snapshot.balancers, (), [column])
     failover = TierColumn(
         ShortForm("IP", _present_failover_role),
         LongForm("virtual address", lambda balancer: balancer.failover.describe() if balancer.failover else ""),
@@ -150,7 +160,7 @@ def present_balancers(snapshot: Snapshot) -> TierTable:
     columns = [
         TierColumn(ShortForm("health", present_balancer_state), LongForm("health", _describe_health)),
         *([failover] if any(balancer.failover for balancer in snapshot.balancers) else []),
-        TierColumn(ShortForm("req/s", _present_balancer_requests)),
+        TierColumn(ShortForm("req/s", _present_balancer_requests) if snapshot.may_count_requests else None),
         TierColumn(long=LongForm("version", lambda balancer: balancer.version)),
         TierColumn(long=LongForm("up for", lambda balancer: format_number(balancer.uptime_s, "{} s", ""))),
         AGE_COLUMN,
@@ -265,7 +275,7 @@ def present_pool_state(snapshot: Snapshot, server: AppServer, balancer: str) -> 
             return Phrase("waiting", StatusLevel.WARNING)
         is_failing = any(pool.fault for pool in impaired)
         return Phrase("failing", StatusLevel.FAILED) if is_failing else Phrase("full", StatusLevel.WARNING)
-    states = {present_server_state(pool.admin, pool.check) for pool in pools}
+    states = {present_server_state(pool.admin, get_shown_check(pool)) for pool in pools}
     if len(states) == 1:
         return states.pop()
     if snapshot.is_being_changed(server.name) and all(pool.check is not Health.DOWN for pool in pools):
@@ -285,6 +295,8 @@ def present_server_state(admin: Admin, check: Health) -> Phrase:
 
 def present_balancer_state(balancer: Balancer) -> Status:
     """Its health, or why it takes no clients."""
+    if not balancer.is_managed:
+        return present_balancer_health(balancer)
     blocked = next((frontend for frontend in balancer.facts.frontends if frontend.is_blocking_clients), None)
     if blocked is None:
         return _present_health(balancer)
@@ -330,6 +342,10 @@ def _present_spare(node: AppServer | SpareMember) -> Status:
 def _describe_health(node: ObservedNode | Node) -> Phrase:
     text = f"{node.health}: {node.reason}" if node.reason and node.health is not Health.UP else str(node.health)
     return Phrase(text, STATUS_BY_HEALTH[node.health].severity)
+
+
+def _describe_unmanaged(balancer: Balancer) -> Phrase:
+    return Phrase(UNMANAGED_STATUS.label) if balancer.health is Health.UP else _describe_health(balancer)
 
 
 def _describe_pools(server: AppServer, show_weight: bool) -> str:

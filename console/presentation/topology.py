@@ -23,6 +23,7 @@ from console.presentation.states import (
     STATUS_BY_HEALTH,
     STATUS_LEVEL_BY_SUCCESS,
     classify_member,
+    present_balancer_health,
     present_finding,
     present_peers,
     present_pool_member,
@@ -43,7 +44,7 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
             if entry.balancer == part.name and not entry.serving
         )
         facts = {"sends to": f"{serving} of {pluralize(total, 'server')}", "not to": ", ".join(idle)}
-        rows = [Row("health", part.reason, health), *make_labelled_rows(facts)]
+        rows = [Row("health", part.reason, present_balancer_health(part)), *make_labelled_rows(facts)]
     elif isinstance(part, AppServer):
         kind = "application server"
         conflict = describe_server_state_mismatch(snapshot, part)

@@ -76,7 +76,7 @@ def _list_states(snapshot: Snapshot) -> Iterator[Gauge]:
     primary = snapshot.replica_set.primary
     tiers: dict[str, tuple[Sequence[AppServer | Balancer | Member], int]] = {
         "app": (snapshot.app_servers, tolerance.app_servers),
-        "balancer": (snapshot.balancers, tolerance.balancers),
+        "balancer": (snapshot.managed_balancers, tolerance.balancers),
         "replica_set": (members, tolerance.members),
     }
     yield Gauge(

@@ -194,6 +194,8 @@ def _check_address(line: ServerLine) -> str:
 
 def _describe_direct_passes(upstreams: Container[str], passes: Sequence[Pass]) -> Iterator[str]:
     for each in passes:
+        if each.directive == "fastcgi_pass" and _is_local_process(each.pool, {}):
+            continue  # the PHP of a web server
         if "$" not in each.target and each.pool not in upstreams and each.target not in upstreams:
             yield f"skipped `{each.directive} {each.target}`: only servers in an `upstream` can be managed"
 

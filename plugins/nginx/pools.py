@@ -117,6 +117,7 @@ def make_pool_member(
         side_effects=tuple(_list_side_effects(upstream)),
         long_connections=_name_long_connections(upstream, routing),
         checked=False,
+        can_be_checked=False,
         retry_interval_s=_find_retry_interval_s(upstream, line),
         limit=line.max_connections,
         errors=None,

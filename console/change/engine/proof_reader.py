@@ -44,8 +44,9 @@ class ProofEvaluator:
         if question := self._proof.question:
             self._cluster.poller.inspector.request(question, VERIFICATION_READ_INTERVAL_S)
         if self._monitor:
-            return await self._monitor.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
-        result = self._proof.evaluate(snapshot, since_s)
+            result = await self._monitor.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
+        else:
+            result = self._proof.evaluate(snapshot, since_s)
         if self._exits and (failure := self._exits.describe_exit(snapshot)) and not result.is_satisfied:
             self.service_exited = True
             return ProofResult(False, hide_secrets(failure, self._cluster.secrets), is_permanent_failure=True)

@@ -92,9 +92,11 @@ class ServiceGuard:
         return can_have_caused_failure(self._run.plan, self._before, self._poller.snapshot())
 
     def tolerate_announced_outage(self, op: Operation) -> None:
-        """Apply rule 3 to an election, a moved address, and any step of a member, which can cause an election."""
-        member = self._poller.snapshot().find_member_of_service(self._run.plan.target)
-        if op.causes_election or op.moves_virtual_address or member:
+        """Apply rule 3 to an election, a moved address, any step of a member, and a stop without a drain."""
+        snapshot = self._poller.snapshot()
+        member = snapshot.find_member_of_service(self._run.plan.target)  # its steps can cause an election
+        server = snapshot.find_server_of_service(op.stopped_service) if op.stopped_service else None
+        if op.causes_election or op.moves_virtual_address or member or (server and server.is_always_ready):
             self.tolerate_brief_outage()
 
     def tolerate_brief_outage(self) -> None:

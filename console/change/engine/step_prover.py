@@ -38,6 +38,8 @@ class StepProver:
     def __init__(
         self, run: Run, cluster: LiveCluster, lock: ClusterLock, sender: StateKeeper, guards: RunGuards
     ) -> None:
+        self.caveats: list[str] = []
+        """What the proofs could not measure."""
         self._run = run
         self._cluster = cluster
         self._lock = lock
@@ -78,6 +80,7 @@ class StepProver:
         verified = events.StepVerified(evidence=result.message, has_service_exited=reader.service_exited or None)
         await self._cluster.record(self._run, verified, step=number, outcome=outcome)
         if result.is_satisfied:
+            self.caveats += [result.caveat] if result.caveat else []
             await self._run.emit(EventKind.STEP_VERIFIED, number, result.message)
         elif not result.is_permanent_failure:
             return replace(result, message=f"timed out after {step.timeout_s:g} s: {result.message}")

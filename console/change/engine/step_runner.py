@@ -148,7 +148,7 @@ class StepRunner:
         if signal and (result := await self.ender.react(len(plan.steps), signal)):
             return result
         summary = f"{plan.title}: {'done' if plan.steps else 'no change needed'}"
-        return Outcome.DONE, reduce(join_sentences, self.ender.warnings, summary)
+        return Outcome.DONE, reduce(join_sentences, [*self.ender.warnings, *self._prover.caveats], summary)
 
     async def _check_clients(self) -> Signal | None:
         """Why the run is not done after its last step; None if it is."""

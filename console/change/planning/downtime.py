@@ -1,7 +1,7 @@
 """What differs for plans while a runbook keeps servers out of service for a planned downtime.
 
 1. A `maint` that belongs to the downtime needs no other server in service. All other checks stay, and so does its
-   grade.
+   grade. Behind a load balancer that is not managed, it is refused.
 2. The runbook's `ready` needs the same files as on the servers in service. For the first server, all of them must have
    the same files and be healthy, because clients end the chance to go back.
 3. Any other plan that may let clients in names the downtime, and is at least degraded. That includes the start and the
@@ -31,6 +31,9 @@ from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
 
+FAIL_OPEN_PROBLEM = "not possible, because some load balancers send to all servers when all fail their checks"
+CLOSE_SITE_FIX = "use the bundled runbook update-with-downtime, which says how to close the site"
+
 
 def apply_downtime_rules(snapshot: Snapshot, plan: Plan) -> Plan:
     plan = replace(plan, checks=(*plan.checks, *_check_skipped_lines(snapshot, plan)))
@@ -46,6 +49,11 @@ def apply_downtime_rules(snapshot: Snapshot, plan: Plan) -> Plan:
 
 
 def _waive_capacity(snapshot: Snapshot, plan: Plan, server: AppServer) -> Plan:
+    if snapshot.unmanaged_balancer:
+        check = Check(
+            name="downtime through flags", ok=False, actual=FAIL_OPEN_PROBLEM, expected="possible", fix=CLOSE_SITE_FIX
+        )
+        return replace(plan, checks=(check, *plan.checks))
     waived = replace(check_capacity(snapshot, server), ok=True, actual="not needed in a planned downtime")
     checks = tuple(waived if check.name == waived.name else check for check in plan.checks)
     return replace(plan, checks=checks, hold=plan.hold and replace(plan.hold, is_downtime=True))

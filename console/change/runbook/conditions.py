@@ -147,6 +147,9 @@ def _check_answer(name: str, snapshot: Snapshot) -> Check:
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
+    if snapshot.unmanaged_balancer:
+        actual = "not checked: the load balancer is not managed"
+        return Check(name="load balancers that answer", ok=False, actual=actual, expected="all", is_warning_only=True)
     unhealthy = {
         balancer.name: balancer.name for balancer in snapshot.balancers if not check_health(snapshot, balancer).ok
     }

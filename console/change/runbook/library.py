@@ -6,11 +6,12 @@ from pathlib import Path
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.cluster.layout import NodeLine
-from console.cluster.snapshot import Node
+from console.cluster.snapshot import Node, Snapshot
 from console.cluster.text import format_name_suggestion
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, RUNBOOK_SUFFIXES, find_runbooks
 
 BY_MACHINE_DIR = BUNDLED_RUNBOOKS_DIR / "by-machine"
+UNMANAGED_DIR = BUNDLED_RUNBOOKS_DIR / "unmanaged"
 
 
 def load_runbook(name: str, config_dir: Path) -> Runbook:
@@ -25,7 +26,20 @@ def load_runbook(name: str, config_dir: Path) -> Runbook:
 
 def adapt_to_machines(runbook: Runbook, nodes: Iterable[Node | NodeLine]) -> Runbook:
     """Where a machine has several roles, a bundled runbook that reboots hosts is replaced by its form for machines."""
-    path = BY_MACHINE_DIR / runbook.path.name
-    if runbook.path.parent == BUNDLED_RUNBOOKS_DIR and any(node.machine for node in nodes) and path.exists():
-        return Runbook.read(path)
-    return runbook
+    return _find_form(runbook, BY_MACHINE_DIR) if any(node.machine for node in nodes) else runbook
+
+
+def adapt_to_unmanaged_balancer(runbook: Runbook) -> Runbook:
+    """A bundled runbook that takes all servers out is replaced by a form in which the operator closes the site."""
+    return _find_form(runbook, UNMANAGED_DIR)
+
+
+def adapt_to_site(runbook: Runbook, snapshot: Snapshot) -> Runbook:
+    """The form of a runbook for this cluster."""
+    runbook = adapt_to_machines(runbook, snapshot.nodes)
+    return adapt_to_unmanaged_balancer(runbook) if snapshot.unmanaged_balancer else runbook
+
+
+def _find_form(runbook: Runbook, folder: Path) -> Runbook:
+    path = folder / runbook.path.name
+    return Runbook.read(path) if runbook.path.parent == BUNDLED_RUNBOOKS_DIR and path.exists() else runbook

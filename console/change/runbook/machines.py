@@ -99,7 +99,8 @@ def list_possible_nodes_in_service(snapshot: Snapshot, name: str) -> list[str]:
     machine = find_machine(snapshot.nodes, name)
     if machine is None:
         return []
-    names = [b.name for b in snapshot.balancers if not snapshot.find_node(b.name) and may_get_clients(snapshot, b.name)]
+    unlisted = (balancer.name for balancer in snapshot.managed_balancers if not snapshot.find_node(balancer.name))
+    names = [balancer for balancer in unlisted if may_get_clients(snapshot, balancer)]
     for other in list_machines(snapshot.nodes):
         if all(is_same_machine(own, node) is None for own in machine.nodes for node in other.nodes):
             names += [node.name for node in other.nodes if _is_in_service(snapshot, node)]
@@ -108,6 +109,8 @@ def list_possible_nodes_in_service(snapshot: Snapshot, name: str) -> list[str]:
 
 def _is_in_service(snapshot: Snapshot, node: Node) -> bool:
     server = snapshot.find_app_server(node.name)
+    if server and server.is_always_ready and node.service_state is ServiceState.STOPPED:
+        server = None
     entries = (entry for entry in server.entries if may_get_clients(snapshot, entry.balancer)) if server else ()
     if any(entry.admin is Admin.READY or (entry.admin is Admin.DRAIN and entry.sessions != 0) for entry in entries):
         return True

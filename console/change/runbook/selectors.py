@@ -54,7 +54,7 @@ def _list_spare_members(snapshot: Snapshot) -> tuple[str, ...]:
 
 def _list_balancers(snapshot: Snapshot) -> tuple[str, ...]:
     """The holders of virtual addresses last, so that the addresses move least often."""
-    ordered = sorted(snapshot.balancers, key=lambda b: bool(b.failover and b.failover.held_addresses))
+    ordered = sorted(snapshot.managed_balancers, key=lambda b: bool(b.failover and b.failover.held_addresses))
     return tuple(balancer.name for balancer in ordered)
 
 
@@ -82,7 +82,7 @@ SELECTOR_BY_PARAMETER_TYPE: Mapping[str, Selector] = {
     "member": lambda snapshot: tuple(m.name for m in snapshot.replica_set.members if m.configured),
     "secondary": _list_secondaries,
     "spare member": _list_spare_members,
-    "balancer": lambda snapshot: tuple(balancer.name for balancer in snapshot.balancers),
+    "balancer": lambda snapshot: tuple(balancer.name for balancer in snapshot.managed_balancers),
 }
 """Possible nodes by type of parameter."""
 

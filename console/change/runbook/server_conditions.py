@@ -5,7 +5,7 @@ from msgspec.structs import replace
 from console.change.actions.nodes.installation_checks import check_same_files
 from console.change.values.plan import Check
 from console.cluster.replication.reachability import is_seen_up
-from console.cluster.snapshot import Admin, AppServer, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Snapshot, SuccessState
 from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.questions import ClientWritesQuestion, StartQuestion
 from console.cluster.text import join_names
@@ -60,7 +60,11 @@ def check_servers_are_idle(snapshot: Snapshot) -> Check:
     inspection = snapshot.get_inspection(ClientWritesQuestion())
     result = inspection.verification or Verification(None, f"unknown: {inspection.problem}")
     fix = "end the task that writes" if inspection.verification else "make sure of it yourself, and skip this stage"
-    if unread := [balancer.name for balancer in snapshot.balancers if not is_seen_up(balancer)]:
+    if snapshot.unmanaged_balancer:
+        if snapshot.availability.requests.result is not SuccessState.NO:
+            result = Verification(None, "unknown, the site does not seem to be closed")
+            fix = "close it; if no probe can show that it is closed, make sure of it yourself, and skip this stage"
+    elif unread := [balancer.name for balancer in snapshot.balancers if not is_seen_up(balancer)]:
         result = Verification(None, f"unknown, {join_names(unread)} cannot be read")
         fix = "repair it, or stop it and skip this stage"
     elif names := list_reachable_servers(snapshot):

@@ -10,7 +10,7 @@ from console.change.planning.registry import find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.format import TARGET_PARAMETER
-from console.change.runbook.library import BY_MACHINE_DIR
+from console.change.runbook.library import BY_MACHINE_DIR, UNMANAGED_DIR
 from console.change.runbook.machines import ROLE_BY_SELECTOR
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
@@ -87,7 +87,7 @@ def _find_task(progress: RunbookProgress, key: str) -> StageTask | None:
 def _is_installed(runbook: Runbook, config_dir: Path) -> bool:
     if compute_digest(runbook.text.encode(errors="replace")) in FORMER_RUNBOOK_DIGESTS:
         return True
-    for path in (*find_runbooks(config_dir).values(), *BY_MACHINE_DIR.iterdir()):
+    for path in (*find_runbooks(config_dir).values(), *BY_MACHINE_DIR.iterdir(), *UNMANAGED_DIR.iterdir()):
         with suppress(RunbookError):
             if Runbook.read(path).table == runbook.table:
                 return True

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from msgspec import field
 
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
-from console.cluster.snapshot import Health, Snapshot, Traffic
+from console.cluster.snapshot import Balancer, Health, Snapshot, Traffic
 from console.cluster.snapshot.outcomes import add_up
 from console.cluster.text import pluralize
 from console.values.duration import format_rounded_duration, format_short_duration
@@ -130,7 +130,13 @@ class ClientImpact(Immutable, kw_only=True):
         if self.write_failure:
             yield self.write_failure
         if self.missing_data_notes:
-            yield f"requests not counted: {', '.join(self.missing_data_notes)}"
+            yield self._describe_missing_data()
+
+    def _describe_missing_data(self) -> str:
+        """Where nothing is counted, the probes are the measurement."""
+        if self.requests is None and self.probes.succeeded and not (self.probes.failed or self.outage):
+            return f"{pluralize(self.probes.succeeded, 'test request')} to the site, none failed"
+        return f"requests not counted: {', '.join(self.missing_data_notes)}"
 
 
 def add_probe_failures(text: str, counted: Traffic, probes: Traffic) -> str:
@@ -151,7 +157,7 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
     return ServiceReading(
         totals=snapshot.availability.requests.totals if is_counted else None,
         missing_data_notes=tuple(
-            f"{balancer.name} {'has no counters' if balancer.health is Health.UP else 'did not answer'}"
+            _explain_missing_counters(balancer)
             for balancer in snapshot.balancers
             if balancer.health is not Health.UP or not balancer.facts.has_response_counters
         ),
@@ -164,6 +170,12 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
             shared.address: shared.holders[0] for shared in list_virtual_addresses(snapshot) if len(shared.holders) == 1
         },
     )
+
+
+def _explain_missing_counters(balancer: Balancer) -> str:
+    if not balancer.is_managed:
+        return "the load balancer is not managed"
+    return f"{balancer.name} {'has no counters' if balancer.health is Health.UP else 'did not answer'}"
 
 
 def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImpact:

@@ -18,7 +18,7 @@ from console.change.runbook.context import require_journal
 from console.change.runbook.dry_run import combine_impacts, count_elections, validate_stage_arguments
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import adapt_to_machines, load_runbook
+from console.change.runbook.library import adapt_to_machines, adapt_to_site, adapt_to_unmanaged_balancer, load_runbook
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.new_hosts import propose_new_hosts
 from console.change.runbook.progress import list_runbook_runs, read_progress
@@ -51,6 +51,7 @@ from console.cli.output.tables import format_row, print_labelled_values, print_s
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.config.locations import find_runbooks
+from console.ports.flags import KeepsFlags
 from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
@@ -99,6 +100,9 @@ def show(name: str) -> None:
         file = get_settings().read_cluster_file()
         cluster = file.table.name
         book = adapt_to_machines(book, file.layout.nodes)
+        plugins = (file.plugins.load(line.plugin, "balancer") for line in file.layout.balancers)
+        if all(issubclass(plugin, KeepsFlags) for plugin in plugins):
+            book = adapt_to_unmanaged_balancer(book)
     table = book.table
     duration = estimate_duration(read_all_records(None, get_settings().state_dir), book, cluster=cluster)
     print_labelled_values(
@@ -162,7 +166,7 @@ def run(
     async def execute() -> int:
         async with open_session(file, read_only=get_settings().read_only) as session:
             named = await _watch_new_hosts(session, book, values)
-            adapted = adapt_to_machines(book, (await session.refresh()).nodes)
+            adapted = adapt_to_site(book, await session.refresh())
             adapted.check_node_names(named, session.snapshot)
             if not targets:  # else they are checked already
                 validate_stage_arguments(adapted, named, session.snapshot, session.plan_on_snapshot)
@@ -298,7 +302,7 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
         values = await _watch_new_hosts(session, book, values)
-        book = adapt_to_machines(book, (await session.refresh()).nodes)
+        book = adapt_to_site(book, await session.refresh())
         stages = await session.read_and_dry_run(book, values)
         session.discard_unused_hosts()
         machines = [] if as_json else present_machines(book, values, session.snapshot)

@@ -10,7 +10,7 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cli.output.tables import format_row
 from console.cluster.findings.database_access import list_access_findings
-from console.cluster.snapshot import AppServer, Snapshot
+from console.cluster.snapshot import AppServer, Health, Snapshot
 from console.cluster.text import clean
 from console.cluster.verdict.topology import (
     count_serving_and_total_servers,
@@ -48,7 +48,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
             {
                 "name": balancer.name,
                 "domain": balancer.domain,
-                "health": str(balancer.health),
+                "health": str(balancer.health if balancer.is_managed else Health.UNKNOWN),
                 "reason": balancer.reason,
                 **dict(zip(("sends_to", "of"), count_serving_and_total_servers(snapshot, balancer), strict=True)),
             }

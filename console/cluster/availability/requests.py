@@ -230,6 +230,8 @@ def explain_impossible_service(snapshot: Snapshot) -> str:
 def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
     if is_served_elsewhere(snapshot):
         return
+    if snapshot.unmanaged_balancer and any(probe.result is SuccessState.YES for probe in snapshot.probes):
+        return  # its states are only assumed, and it may send to all servers when all fail their checks
     balancers = snapshot.balancers
     full = [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]
     if balancers and all(balancer.health is Health.DOWN for balancer in balancers):
@@ -381,7 +383,9 @@ def _find_success(snapshot: Snapshot) -> Availability:
             SuccessState.YES, f"probes get answers from {join_names(p.name for p in probes)}", probes, figure
         )
     reason = "too few successes were counted" if backends else "the load balancers do not count answers"
-    if not balancers:
+    if snapshot.unmanaged_balancer:
+        reason = "the load balancer is not managed"
+    elif not balancers:
         reason = "the cluster file has no load balancer"
     if refused := [probe for probe in snapshot.probes if probe.is_answered_as_usual]:
         reason += f"; the probe of {refused[0].name}: {refused[0].reason}"

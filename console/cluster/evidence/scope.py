@@ -48,7 +48,7 @@ def choose_scope(finding: Finding, snapshot: Snapshot) -> Scope:
         is_primary = any(member.name == name and member.writable for member in snapshot.replica_set.members)
         return Scope(affected=(name,), peers=_choose_peers(members, snapshot), is_primary=is_primary)
     if layer is Layer.BALANCER:
-        balancers = [balancer.name for balancer in snapshot.balancers]
+        balancers = [balancer.name for balancer in snapshot.managed_balancers]
         if balancer := snapshot.find_balancer(name.partition("/")[0]):
             return _choose_for_balancer(balancer, snapshot)
         return Scope(affected=_take_sample(balancers))
@@ -76,7 +76,7 @@ def _choose_for_balancer(balancer: Balancer, snapshot: Snapshot) -> Scope:
     """Hosts of a virtual address have clients at different times, so their ordinary errors cannot be compared."""
     if balancer.failover and balancer.health is Health.UP:
         return Scope(affected=(balancer.name,))
-    peers = (peer.name for peer in snapshot.balancers)
+    peers = (peer.name for peer in snapshot.managed_balancers)
     return Scope(affected=(balancer.name,), peers=_choose_peers(peers, snapshot))
 
 
@@ -115,7 +115,7 @@ def _rank_server(server: AppServer) -> bool:
 
 
 def _list_balancers_active_first(snapshot: Snapshot) -> tuple[str, ...]:
-    balancers = sorted(snapshot.balancers, key=lambda balancer: is_standby(snapshot, balancer))
+    balancers = sorted(snapshot.managed_balancers, key=lambda balancer: is_standby(snapshot, balancer))
     return tuple(balancer.name for balancer in balancers)
 
 

@@ -71,6 +71,8 @@ def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
         if _is_down(server):
             planned = bool(server.entries) and all(entry.admin is Admin.MAINT for entry in server.entries)
             state = " in maintenance" if planned else ""
+            if server.is_always_ready and snapshot.is_stopped_as_planned(server.name):
+                continue  # node-stopped reports it
             text = f"{server.name} fails its own health check{state}: {get_reason(server)}"
             yield (make_info if planned else make_warning)(server.name, title=text)
 
@@ -90,6 +92,23 @@ def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         if server.health is Health.UNKNOWN and not is_not_read_yet(server) and not _is_down(server):
             yield make_warning(server.name, title=f"The health of {server.name} is unknown: {get_reason(server)}")
+
+
+@register_diagnosis(
+    "flag-unknown",
+    title="The flag of {subject} cannot be read",
+    warning=FindingRank.REDUNDANCY,
+    step="test the connection to {subject}",
+    advice="`watchkeeper config test`",
+    scope=DiagnosisScope.SERVER,
+    is_based_on_timeouts=True,
+)
+def detect_unread_flag(snapshot: Snapshot) -> Iterator[Finding]:
+    """The server passes its health check, but it is unknown whether its flag keeps it out of service."""
+    for server in snapshot.app_servers if snapshot.unmanaged_balancer else ():
+        for entry in server.entries:
+            if entry.flag_problem and not entry.known and server.health is Health.UP:
+                yield make_warning(server.name, f"The flag of {server.name} cannot be read: {entry.flag_problem}.")
 
 
 @register_diagnosis(
@@ -215,6 +234,9 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
             state = f"out of service ({states})" if is_out_of_service(server) else describe_state(server)
             title = f"{server.name} is {state} on {_join_balancers(entries)}"
             text = f"{title}: {left} left."
+            if server.has_flag:
+                title = f"{server.name} is flagged ({states})"
+                text = f"{title}: it fails the load balancer's health check on purpose."
             if not any(map(gets_unwanted_requests, entries)):  # server-still-used reports these
                 text = f"{text} {describe_remaining_requests(server)}".rstrip()
             if hold := snapshot.find_hold(server.name):
@@ -386,9 +408,12 @@ def detect_agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_missing_health_check(snapshot: Snapshot) -> Iterator[Finding]:
-    """A load balancer has no health check for the server, and sends it traffic even when it is down."""
+    """A load balancer has no health check for the server, and sends it traffic even when it is down.
+
+    It is not reported for a load balancer that has no active health checks at all.
+    """
     for server in snapshot.app_servers:
-        if unchecked := [entry for entry in server.known_pool_entries if not entry.checked]:
+        if unchecked := [entry for entry in server.known_pool_entries if entry.lacks_check]:
             problem = f"{server.name} has no health check in {join_backend_names(unchecked)}"
             yield make_warning(server.name, f"{problem}: it gets traffic even when it is down.")
 

@@ -47,7 +47,7 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
             [e for e in server.entries if not is_balancer_out_of_vip_rotation(snapshot, e.balancer)] if server else []
         )
         # drain-lost reports what a reload reset while this console was running.
-        ready = [e for e in entries if e.known and e.admin is Admin.READY and not e.lost]
+        ready = [e for e in entries if e.known and e.admin is Admin.READY and not (e.lost or e.is_always_ready)]
         if ready:
             text = (
                 f"{hold.target} is ready in {join_backend_names(ready)}, "
@@ -71,7 +71,8 @@ def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
         name = hold.target
         node = snapshot.find_node(hold.target)
         member = snapshot.find_member(hold.target)
-        if node is None or hold.stop is None or snapshot.find_app_server(name):
+        server = snapshot.find_app_server(name)
+        if node is None or hold.stop is None or (server and not server.is_always_ready):
             continue  # server-drained reports a server
         balancer = snapshot.find_balancer(name)
         failover = balancer.failover if balancer and balancer.health is Health.UP else None

@@ -398,7 +398,7 @@ def _find_answering_holder(probe: Probe, snapshot: Snapshot) -> str:
     """The load balancer that has sent the errors at an address of the site; empty if several may have."""
     if probe.balancer or probe.failure is not ProbeFailure.ERROR:
         return ""
-    active = [b for b in snapshot.balancers if not is_standby(snapshot, b)]
+    active = [b for b in snapshot.managed_balancers if not is_standby(snapshot, b)]
     return active[0].name if len(active) == 1 and _may_send_own_errors(active[0], snapshot) else ""
 
 

@@ -188,7 +188,7 @@ def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer has no health check for one of its servers."""
     for server in snapshot.app_servers:
-        if unchecked := [entry for entry in server.entries if not entry.checked]:
+        if unchecked := [entry for entry in server.entries if entry.lacks_check]:
             yield make_warning(server.name, f"{server.name} has no health check in {join_backend_names(unchecked)}.")
 
 

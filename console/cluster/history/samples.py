@@ -63,6 +63,7 @@ class Sample(Immutable, kw_only=True):
     requests_per_s: float | None
     errors_per_s: float | None
     sessions: int | None
+    may_count_requests: bool = True
     latency_ms: float | None
     """Median latency of the health checks of all servers that are up."""
     response_ms: float | None = None
@@ -146,6 +147,7 @@ def make_sample(snapshot: Snapshot, at_s: float, before: Sample | None = None) -
         requests_per_s=sum_known_values(entry.requests_s for entry in entries),
         errors_per_s=_sum_error_rates(snapshot, entries),
         sessions=sum_sessions(entries),
+        may_count_requests=snapshot.may_count_requests,
         latency_ms=median(latencies) if latencies else None,
         response_ms=requests.traffic.response_ms if requests.traffic.timed else compute_response_ms(entries),
         request_totals=requests.totals,

@@ -36,6 +36,7 @@ class _Metric(Immutable):
     maximum: float | None = None
     fallback: "_Metric | None" = None
     """Shown in its place if it has no value in the whole chart."""
+    needs_counters: bool = False
 
 
 def _make_latency_metric(fallback_title: str) -> _Metric:
@@ -50,14 +51,14 @@ def _make_latency_metric(fallback_title: str) -> _Metric:
 
 METRICS_BY_TIER: dict[str, tuple[_Metric, ...]] = {
     "app": (
-        _Metric("sessions", "", lambda row: row.sessions),
-        _Metric("requests", "/s", lambda row: row.requests_per_s),
+        _Metric("sessions", "", lambda row: row.sessions, needs_counters=True),
+        _Metric("requests", "/s", lambda row: row.requests_per_s, needs_counters=True),
         _make_latency_metric("health check"),
-        _Metric("errors", "/s", lambda row: row.errors_per_s),
+        _Metric("errors", "/s", lambda row: row.errors_per_s, needs_counters=True),
     ),
     "balancer": (
-        _Metric("sessions", "", lambda row: row.sessions),
-        _Metric("requests", "/s", lambda row: row.requests_per_s),
+        _Metric("sessions", "", lambda row: row.sessions, needs_counters=True),
+        _Metric("requests", "/s", lambda row: row.requests_per_s, needs_counters=True),
     ),
     "replica_set": (
         _Metric("lag behind the Primary", "s", lambda row: row.lag_s),
@@ -70,8 +71,8 @@ METRICS_BY_TIER: dict[str, tuple[_Metric, ...]] = {
     ),
 }
 CLUSTER_METRICS = (
-    _Metric("requests", "/s", lambda sample: sample.requests_per_s),
-    _Metric("errors", "/s", lambda sample: sample.errors_per_s),
+    _Metric("requests", "/s", lambda sample: sample.requests_per_s, needs_counters=True),
+    _Metric("errors", "/s", lambda sample: sample.errors_per_s, needs_counters=True),
     _make_latency_metric("health check"),
     _Metric("lag", "s", lambda sample: sample.lag_s),
 )
@@ -79,7 +80,9 @@ CLUSTER_METRICS = (
 
 def make_cluster_series(samples: Sequence[Sample], span_s: float = RETENTION_S) -> tuple[Series, ...]:
     """Requests, errors, latency and replication lag of the whole cluster."""
-    return _make_series(CLUSTER_METRICS, [(sample.at_s, sample) for sample in samples], span_s)
+    return _make_series(
+        _list_measurable(CLUSTER_METRICS, samples), [(sample.at_s, sample) for sample in samples], span_s
+    )
 
 
 def make_node_series(
@@ -87,7 +90,13 @@ def make_node_series(
 ) -> tuple[Series, ...]:
     """Every measurement of one row; None for times at which it did not exist."""
     rows = [(sample.at_s, _find_row(sample, tier, name)) for sample in samples]
-    return _make_series(METRICS_BY_TIER.get(tier, ()), rows, span_s)
+    return _make_series(_list_measurable(METRICS_BY_TIER.get(tier, ()), samples), rows, span_s)
+
+
+def _list_measurable(metrics: Iterable[_Metric], samples: Sequence[Sample]) -> list[_Metric]:
+    """Without those whose charts would stay empty for ever."""
+    is_counted = not samples or samples[-1].may_count_requests
+    return [metric for metric in metrics if is_counted or not metric.needs_counters]
 
 
 def _make_series(metrics: Iterable[_Metric], rows: Sequence[tuple[float, object]], span_s: float) -> tuple[Series, ...]:

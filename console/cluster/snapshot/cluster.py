@@ -285,6 +285,13 @@ class Snapshot(Immutable, kw_only=True):
         return next((balancer for balancer in self.balancers if not balancer.is_managed), None)
 
     @property
+    def may_count_requests(self) -> bool:
+        """False if the load balancers count neither requests nor sessions, so that no such value will ever come."""
+        entries = (entry for server in self.app_servers for entry in server.entries)
+        is_counted = any(entry.requests is not None or entry.sessions is not None for entry in entries)
+        return is_counted or not any(server.entries for server in self.app_servers)
+
+    @property
     def lease_expiry_text(self) -> str:
         """Until when the lease is valid; empty if it is free."""
         if self.lease is None:

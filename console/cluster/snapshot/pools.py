@@ -102,6 +102,8 @@ class PoolMember(Immutable, kw_only=True):
     """Its load balancer is not managed, so `check` only repeats this console's own health check."""
     flag_wait_s: float | None = None
     """Its state is a flag on the server, which the load balancer gets this long to notice; None: it has no flag."""
+    flag_problem: str = ""
+    """Why its flag cannot be read, or else why it cannot be changed; empty: it can."""
     check_reads_body: bool | None = None
     """The check tests more than the status code; None if unknown."""
     retry_interval_s: float | None = None
@@ -162,6 +164,11 @@ class PoolMember(Immutable, kw_only=True):
         return self.known and self.admin is Admin.READY and usable and not self.unpublished
 
     @property
+    def lacks_check(self) -> bool:
+        """No health check is configured, although its load balancer could have one."""
+        return self.can_be_checked and not self.checked
+
+    @property
     def has_flag(self) -> bool:
         return self.flag_wait_s is not None
 
@@ -214,7 +221,9 @@ class PoolMember(Immutable, kw_only=True):
             "saturated": self.saturated,
         }
         facts = ", ".join(fact for fact, applies in applies_by_fact.items() if applies)
-        return f"{self.admin}/{check}" + (f" ({facts})" if facts else "")
+        has_own_check = self.can_be_checked and not self.is_assumed
+        state = f"{self.admin}/{check}" if has_own_check or not self.known else str(self.admin)
+        return state + (f" ({facts})" if facts else "")
 
 
 class WrittenLine(Immutable, kw_only=True):

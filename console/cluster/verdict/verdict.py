@@ -135,7 +135,7 @@ def _find_unread_tier(snapshot: Snapshot) -> str:
     servers = snapshot.app_servers
     replica_set = snapshot.replica_set
     if servers and not any(server.is_serving for server in servers):
-        if any(balancer.age_s is None for balancer in snapshot.balancers):
+        if any(balancer.age_s is None for balancer in snapshot.managed_balancers):
             return "the load balancers"
         # Servers without a health check are never read, so this applies only until the first sample of the load.
         if any(map(is_not_read_yet, servers)) and not snapshot.load.window_s:

@@ -273,7 +273,7 @@ def _make_stop_precondition(roles: NodeComponents) -> Proof | None:
     """The condition right before the stop, because the steps before may have taken long."""
     if roles.member or (roles.in_replica_set and not roles.app_server):
         return MemberCanStop(roles.node.name)
-    if roles.app_server:
+    if roles.app_server and not roles.app_server.is_always_ready:
         return HasAdminState(pool.list_states(roles.app_server.entries, Admin.MAINT))
     return OtherBalancersCanServe(roles.node.name, is_after_handover=True) if roles.failover else None
 
@@ -287,11 +287,11 @@ def _make_restore_steps(snapshot: Snapshot, roles: NodeComponents, *, must_work:
         if roles.failover.is_running:
             return addresses.make_rejoin_steps(snapshot, roles.failover, restore)
         return addresses.make_pool_restore_steps(restore)
-    if not server or server.admin_states == {Admin.MAINT}:
+    if not server or server.admin_states == {Admin.MAINT} or server.is_always_ready:
         return ()
     description = Abridged(f"restore the state of {name} in every pool", f"restore the state of {name}")
     step = pool.make_state_restore_step(description, server.entries)
     if must_work and server.admin_states == {Admin.READY}:
         description = Abridged(f"make {name} ready in every pool", f"make {name} ready")
         step = replace(step, description=description, proof=pool.make_serving_proof(server))
-    return (replace(step, timeout_s=30.0, stable_for_s=MIN_STABLE_TIME_S),)
+    return (replace(step, timeout_s=pool.get_return_timeout_s(server), stable_for_s=MIN_STABLE_TIME_S),)

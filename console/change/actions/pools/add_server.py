@@ -12,6 +12,7 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_balancers, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.model_server import check_equal_settings, copy_settings, find_model
+from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.operations.pools.abilities import check_capabilities
 from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
@@ -293,6 +294,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     return None if server and server.entries else ReverseAction(action="remove-server", target=plan.target)
 
 
+UNMANAGED_FIX = "ask the owner of the load balancer to add {}, then list it in the cluster file without `spare`"
 ACTION = Action(
     name="add-server",
     description="Add a spare application server to every backend, and raise its weight while no request fails",
@@ -300,7 +302,7 @@ ACTION = Action(
     effect=Effect.ADD,
     new_node_role="app",
     question_types=(NewServerQuestion,),
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), UNMANAGED_FIX),
     find_reversal=_find_reversal,
     capabilities=(AddsServers,),
     parameters=PARAMETERS,

@@ -4,7 +4,12 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.change.operations.pools.fixes import describe_access_fix, suggest_more_capacity, suggest_repair
+from console.change.operations.pools.fixes import (
+    describe_access_fix,
+    describe_connection_fix,
+    suggest_more_capacity,
+    suggest_repair,
+)
 from console.change.operations.pools.skipped_balancers import find_down_balancers
 from console.change.operations.pools.unreachable_balancers import (
     find_unreachable_balancers,
@@ -38,6 +43,10 @@ IMPAIRMENT_WORDS = {Fault.ERRORS: "fails requests", Fault.STALLED: "keeps reques
 
 def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
     """The server is in a backend, and every load balancer is up and accepts changes."""
+    if server.is_always_ready:
+        return ()
+    if server.has_flag:
+        return (_check_flag(snapshot, server),)
     count = len({pool.backend for pool in server.entries})
     is_read = any(map(is_seen_up, snapshot.balancers))
     present = Check(
@@ -48,6 +57,23 @@ def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
         fix=f"run `add-server {server.name}` first" if is_read else NO_BALANCER_FIX,
     )
     return (present, *check_balancers(snapshot))
+
+
+def _check_flag(snapshot: Snapshot, server: AppServer) -> Check:
+    """It was read just now, and can be changed. The flags of the other servers do not matter here."""
+    entry = server.entries[0]
+    balancer = snapshot.find_balancer(entry.balancer)
+    is_read = entry.known and balancer is not None and is_seen_up(balancer)
+    problem = entry.flag_problem
+    if balancer and not is_seen_up(balancer):
+        problem = describe_last_observation(balancer.health, balancer.age_s, balancer.reason)
+    return Check(
+        name=f"flag of {server.name}",
+        ok=not problem,
+        actual=problem or "can be set and removed",
+        expected="can be set and removed",
+        fix=describe_access_fix(server.name) if is_read else describe_connection_fix(server.name),
+    ).mark_if_unanswered(problem)
 
 
 def check_balancers(snapshot: Snapshot) -> Iterator[Check]:

@@ -4,12 +4,13 @@ That needs a typed confirmation, unless the load balancer is proved down and the
 An unreachable one may still serve clients, so it has further rules in unreachable_balancers.py.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
 from msgspec.structs import replace
 
+from console.change.actions.pools.unmanaged import PlanFactory, warn_of_remaining_requests
 from console.change.operations.pools.proofs import HasAdminState
 from console.change.operations.pools.skipped_balancers import (
     drop_balancers,
@@ -34,8 +35,6 @@ from console.cluster.text import inflect, join_names
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import Refused
 
-PlanFactory = Callable[[Snapshot, str, Mapping[str, ParameterValue]], Plan]
-
 
 def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
     """The same planner, for the load balancers that are not skipped."""
@@ -44,6 +43,7 @@ def skip_down_balancers(planner: PlanFactory) -> PlanFactory:
         plan = planner(drop_pools_of_skipped_balancers(snapshot), target, parameters)
         plan = _add_stop_checks(replace(plan, target=target), snapshot)
         plan = _warn_of_unlisted_holder(plan, snapshot)
+        plan = warn_of_remaining_requests(plan, snapshot, parameters)
         down = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer and plan.steps)
         return _mark_skipped(plan, down, plan.unreachable_balancers)
 

@@ -8,6 +8,7 @@ from console.change.actions.pools import reload
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
 from console.change.operations.pools import abilities
 from console.change.operations.pools.session_wait import CHOICES_ON_TIMEOUT, make_session_wait_step
 from console.change.operations.pools.traffic_notes import list_drain_notes
@@ -63,6 +64,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 def make_maint_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue], title: str) -> Plan:
     """The steps of a drain, then maintenance on all load balancers or on none."""
     server = pool.find_server(snapshot, target)
+    unchecked_note = (
+        f"The load balancers do not check {target} during maintenance; `ready {target}` checks its health first."
+    )
     return replace(
         _make_drain_plan(snapshot, target, parameters),
         title=title,
@@ -73,7 +77,7 @@ def make_maint_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Pa
             *list_drain_notes(snapshot, server),
             *list_until_notes(parameters),
             *abilities.list_drain_unsupported_notes(snapshot, server),
-            f"The load balancers do not check {target} during maintenance; `ready {target}` checks its health first.",
+            *(() if server.has_flag else (unchecked_note,)),
             *reload.list_admin_state_reset_notes(snapshot, server, Admin.MAINT, parameters),
         ),
     )
@@ -97,7 +101,7 @@ def _make_drain_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, P
             *abilities.check_drain_support(snapshot, server),
             check_capacity(snapshot, server),
         ),
-        steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step else (),
+        steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step or server.has_flag else (),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),
@@ -135,7 +139,7 @@ ACTION = Action(
     description="Stop new traffic to a server and wait for its sessions to end",
     tier="app",
     effect=Effect.DRAIN,
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(*PARAMETERS, STICKY_PARAMETER),

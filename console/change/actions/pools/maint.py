@@ -8,6 +8,7 @@ from console.change.actions.pools import drain, persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.downtime_lines import must_persist_downtime
+from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
@@ -30,7 +31,7 @@ ACTION = Action(
     description="Drain a server, then put it into maintenance in every backend",
     tier="app",
     effect=Effect.MAINT,
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(*drain.PARAMETERS, persist.PERSIST_PARAMETER),

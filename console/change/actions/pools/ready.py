@@ -9,6 +9,7 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.downtime_lines import must_persist_return, tolerate_failed_write
+from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
 from console.change.operations.pools.proofs import HasAdminState
 from console.change.operations.pools.traffic_notes import list_return_notes
 from console.change.values.action import Action, ParameterValue
@@ -55,8 +56,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 def make_set_ready_step(server: AppServer) -> Step | None:
     """The step that makes it ready, proved by every health check; None if it is ready everywhere."""
-    step = pool.plan_admin_state_change(server.entries, Admin.READY, f"make {server.name} ready on every load balancer")
-    return replace(step, proof=pool.make_serving_proof(server), timeout_s=30.0, stable_for_s=1.0) if step else None
+    step = pool.plan_admin_state_change(
+        server.entries, Admin.READY, f"make {server.name} ready {pool.describe_means(server)}"
+    )
+    timeout_s = pool.get_return_timeout_s(server)
+    return step and replace(step, proof=pool.make_serving_proof(server), timeout_s=timeout_s, stable_for_s=1.0)
 
 
 def _check_state_files(server: AppServer) -> Iterator[Check]:
@@ -110,7 +114,7 @@ ACTION = Action(
     description="Check the health of a server, then put it back into service in every backend",
     tier="app",
     effect=Effect.READY,
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(persist.PERSIST_PARAMETER,),

@@ -8,6 +8,7 @@ from console.change.actions.pools import drain, maint, persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.add_server import list_backends_without_server
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.operations.pools import abilities
 from console.change.operations.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.operations.pools.operations import AddServers, DeleteServers, ServerSpec, to_backend_server
@@ -117,12 +118,13 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     return ReverseAction(action="add-server", target=plan.target)
 
 
+UNMANAGED_FIX = "ask the owner of the load balancer to remove {}, then delete its node in the cluster file"
 ACTION = Action(
     name="remove-server",
     description="Drain a server, then delete it from every backend",
     tier="app",
     effect=Effect.REMOVE,
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), UNMANAGED_FIX),
     find_reversal=_find_reversal,
     check_resume=_check_resume,
     capabilities=(AddsServers,),

@@ -5,7 +5,9 @@ from statistics import median_low
 
 from msgspec.structs import replace
 
+from console.change.operations.nodes.proofs import ServerHealthy
 from console.change.operations.pools.abilities import can_drain, list_drain_unsupported_notes
+from console.change.operations.pools.flag_return import GetsRequestsAgain
 from console.change.operations.pools.operations import (
     AgentStates,
     BackendServer,
@@ -19,10 +21,12 @@ from console.change.operations.pools.session_wait import (
 from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, PlanError, Step
+from console.change.values.proof import Proof
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 from console.values.abridged import Abridged
 
+RETURN_TIMEOUT_S = 30.0
 AdminStates = tuple[tuple[BackendServer, Admin], ...]
 
 
@@ -82,9 +86,11 @@ def make_maint_steps(
     A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
     """
     short = f"put {server.name} into maintenance"
-    description = Abridged(f"{short} on every load balancer", short)
+    description = Abridged(f"{short} {describe_means(server)}", short)
     maint_step = plan_admin_state_change(server.entries, Admin.MAINT, description)
     last_wait = make_session_wait_step(snapshot, server, server.entries, deadline_s, last=True, stops=stops)
+    if server.has_flag:  # for the load balancer, a drain is the same; a flag that is already set proves nothing
+        return tuple(step for step in (maint_step, last_wait) if step)
     if maint_step is None:
         return (last_wait,) if stops and last_wait else ()
     counted = [pool for pool in server.entries if can_drain(snapshot, pool) and pool.sessions is not None]
@@ -107,12 +113,13 @@ def make_drain_step(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolM
     draining = [pool for pool in pools if can_drain(snapshot, pool)]
     description = f"drain {server.name} on {join_names(pool.balancer for pool in draining)}"
     if len(draining) == len(server.entries):
-        description = Abridged(f"drain {server.name} on every load balancer", f"drain {server.name}")
+        description = Abridged(f"drain {server.name} {describe_means(server)}", f"drain {server.name}")
     return plan_admin_state_change(draining, Admin.DRAIN, description)
 
 
 def plan_admin_state_change(pools: Sequence[PoolMember], admin: Admin, description: str) -> Step | None:
     """The step that sets one state in all these backends; None if all have it already, also in their state files."""
+    pools = [pool for pool in pools if not pool.is_always_ready]
     is_saved = not any(pool.needs_saving for pool in pools)
     if is_saved and all(pool.admin is admin and not _agent_differs(pool, admin) for pool in pools):
         return None
@@ -163,8 +170,22 @@ def _agent_differs(pool: PoolMember, admin: Admin) -> bool:
     return pool.agent is not None and pool.agent is not (admin is Admin.READY)
 
 
-def make_serving_proof(server: AppServer) -> ServesTraffic:
+def describe_means(server: AppServer) -> str:
+    """Completes the description of a step that changes its state."""
+    return "through its flag" if server.has_flag else "on every load balancer"
+
+
+def get_return_timeout_s(server: AppServer) -> float:
+    return RETURN_TIMEOUT_S + max((entry.flag_wait_s or 0.0 for entry in server.entries), default=0.0)
+
+
+def make_serving_proof(server: AppServer) -> Proof:
     """The proof that the server is healthy and receives traffic in each of its backends."""
+    if server.is_always_ready:
+        return ServerHealthy(server.name)
+    for entry in server.entries:
+        if entry.flag_wait_s is not None:
+            return GetsRequestsAgain(to_backend_server(entry), entry.flag_wait_s)
     disabled = [pool for pool in server.entries_disabled_by_balancer if pool.admin is Admin.READY]
     unchecked = tuple(to_backend_server(pool) for pool in server.entries if not pool.checked or pool in disabled)
     return ServesTraffic(server.name, list_backend_entries(server), unchecked)

@@ -6,6 +6,7 @@ from console.change.actions.pools import persist, reload
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.operations.pools.operations import BackendServer, SetWeights, to_backend_server
 from console.change.operations.pools.proofs import HasWeight
 from console.change.values.action import (
@@ -103,12 +104,13 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     return ReverseAction(action=plan.action, target=plan.target, parameters=(("weight", weights.pop()),))
 
 
+UNMANAGED_FIX = "ask the owner of the load balancer to change the weight of {}"
 ACTION = Action(
     name="set-weight",
     description="Set the weight of a server in every backend",
     tier="app",
     effect=Effect.OTHER,
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), UNMANAGED_FIX),
     find_reversal=_find_reversal,
     capabilities=(SetsWeight,),
     parameters=PARAMETERS,

@@ -41,6 +41,8 @@ def find_balancer(snapshot: Snapshot, name: str) -> Balancer:
     balancer = snapshot.find_balancer(name)
     if balancer is None:
         raise PlanError.from_unknown_name("load balancer", name, [balancer.name for balancer in snapshot.balancers])
+    if not balancer.is_managed:
+        raise PlanError(f"the load balancer {name} is not managed by this console: ask its owner")
     return balancer
 
 

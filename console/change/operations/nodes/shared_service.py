@@ -43,7 +43,8 @@ def list_work(snapshot: Snapshot, name: str) -> Iterator[str]:
     failover = find_failover_status(snapshot, name)
     if member and member.writable:
         yield "it is the Primary"
-    if server and server.health is not Health.DOWN and any(entry.serving for entry in server.entries):
+    movable = [entry for entry in server.entries if not entry.is_always_ready] if server else []
+    if server and server.health is not Health.DOWN and any(entry.serving for entry in movable):
         yield "it gets requests"
     if failover and failover.held_addresses:
         yield f"it holds {join_names(failover.held_addresses)}"

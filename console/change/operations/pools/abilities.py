@@ -27,6 +27,8 @@ def keeps_changes_on_reload(snapshot: Snapshot, pool: PoolMember) -> bool:
 
 def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]) -> Iterator[Check]:
     """A failed check for each capability that a backend of the plan lacks; without steps, a backend of its target."""
+    if snapshot.unmanaged_balancer:  # the action has refused what it cannot do, with its own way on
+        return
     server = snapshot.find_app_server(plan.target)
     entries = list(list_backend_servers(plan.steps)) or (server.known_pool_entries if server else [])
     backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries)
@@ -58,7 +60,7 @@ def list_drain_unsupported_notes(snapshot: Snapshot, server: AppServer) -> tuple
     for pool in server.entries:
         if (backend := snapshot.find_backend(pool.balancer, pool.backend)) and backend.refuses_drain:
             undrained.setdefault(backend.refuses_drain, []).append(pool)
-    uncounted = [pool for pool in server.entries if pool.sessions is None]
+    uncounted = [pool for pool in server.entries if pool.sessions is None and not pool.is_assumed]
     notes = [
         f"No drain in {join_backend_names(pools)}: {reason}. "
         f"Maintenance stops new requests to {server.name} and lets requests in flight finish."

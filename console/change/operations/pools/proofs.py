@@ -163,4 +163,6 @@ def find_fresh_pool_member(snapshot: Snapshot, entry: BackendServer, since_s: fl
     if reason := explain_missing_data(snapshot, entry, since_s):
         return None, reason
     pool = find_pool_member(snapshot, entry)
+    if pool and pool.has_flag and not pool.known:
+        return None, f"the flag of {entry.server} cannot be read: {pool.flag_problem}"
     return pool, "" if pool else f"{entry} does not exist"

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import field
 
+from console.change.operations.pools.flag_drain import RequestsHaveEnded
 from console.change.operations.pools.operations import BackendServer, EndSessions, to_backend_server
 from console.change.operations.pools.proofs import find_fresh_pool_member, find_pool_member
 from console.change.values.plan import Step, make_wait_step
@@ -200,8 +201,15 @@ def make_session_wait_step(
 
     The `last` wait is that in maintenance. If the server `stops` next, new requests must also have ended.
     """
-    if not pools:
+    if not pools or server.is_always_ready:
         return None
+    if pools[0].flag_wait_s is not None:
+        return make_wait_step(
+            Abridged(f"wait until {server.name} gets no more requests", "wait for its requests to end"),
+            RequestsHaveEnded(to_backend_server(pools[0]), pools[0].flag_wait_s),
+            deadline_s,
+            timeout_choices=tuple(choice for choice in CHOICES_ON_TIMEOUT if choice != "end-sessions"),
+        )
     counted = [pool for pool in pools if pool.sessions is not None]
     endable = tuple(
         to_backend_server(pool)

@@ -40,6 +40,7 @@ COLUMN_BY_TITLE = {
     for column in (
         Column(""),
         Column("health", 9, 9),
+        Column("status", 13, 13),
         Column("IP", 4),
         Column("req/s", 5, 5, align_right=True, priority=8),
         Column("err", 5, 5, align_right=True, priority=8),
@@ -77,7 +78,7 @@ def make_server_table(snapshot: Snapshot) -> TableData:
 
 
 def make_balancer_table(snapshot: Snapshot) -> TableData:
-    summary = _count_healthy(snapshot.balancers, "up")
+    summary = _count_healthy(snapshot.managed_balancers, "up")
     return _make_table(present_balancers(snapshot), "BALANCERS", summary, 10, "no load balancers configured")
 
 

@@ -42,8 +42,8 @@ class RunbooksScreen(View[None]):
     def __init__(self, feed: SnapshotFeed, config_dir: Path) -> None:
         super().__init__()
         self._feed = feed
-        nodes = feed.session.snapshot.nodes
-        self._runbooks = {name: lists.read_runbook(path, nodes) for name, path in find_runbooks(config_dir).items()}
+        snapshot = feed.session.snapshot
+        self._runbooks = {name: lists.read_runbook(path, snapshot) for name, path in find_runbooks(config_dir).items()}
         self._unfinished: list[RunbookProgress] = []
         self._durations: dict[str, str] = {}
         """By name: the duration, estimated from the journal."""

@@ -4,9 +4,9 @@ from pathlib import Path
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
-from console.change.runbook.library import adapt_to_machines
+from console.change.runbook.library import adapt_to_site
 from console.change.runbook.stage_keys import list_stages
-from console.cluster.snapshot import Approval, Node
+from console.cluster.snapshot import Approval, Snapshot
 from console.presentation.rows import Row, Section
 from console.presentation.runbooks import present_purpose, present_stages
 from console.tui.widgets import styles
@@ -36,10 +36,10 @@ class InvalidRunbook(Immutable):
     error: str
 
 
-def read_runbook(path: Path, nodes: tuple[Node, ...]) -> Runbook | InvalidRunbook:
+def read_runbook(path: Path, snapshot: Snapshot) -> Runbook | InvalidRunbook:
     """The runbook in a file, or its error."""
     try:
-        return adapt_to_machines(Runbook.read(path), nodes)
+        return adapt_to_site(Runbook.read(path), snapshot)
     except RunbookError as error:
         return InvalidRunbook(path, str(error))
 

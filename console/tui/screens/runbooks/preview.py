@@ -13,7 +13,7 @@ from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
 from console.change.runbook.dry_run import DryRunStage
-from console.change.runbook.library import adapt_to_machines
+from console.change.runbook.library import adapt_to_site
 from console.change.runbook.new_hosts import find_adding_action
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
@@ -68,7 +68,7 @@ class RunbookPreviewScreen(Form[None]):
         super().__init__()
         self._feed = feed
         self._change_layout = ChangeLayout(feed, self._compose_change)
-        self._runbook = runbook if resumed_run else adapt_to_machines(runbook, feed.session.snapshot.nodes)
+        self._runbook = runbook if resumed_run else adapt_to_site(runbook, feed.session.snapshot)
         self._resumed = resumed_run
         """The run to resume; None for a new run."""
         self._values: dict[str, ParameterValue] = (

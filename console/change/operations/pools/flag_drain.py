@@ -1,0 +1,170 @@
+"""Proves on the server that a flag has drained it.
+
+Invariant: silence alone is no drain, because the site may only be quiet.
+
+1. The checked URL fails.
+2. The server's log shows a failed health check of the load balancer, and then no request for some seconds.
+3. In those seconds, the other servers have logged so many requests that this one cannot have been missed by chance.
+   If clients send too few, probes stand in for them.
+4. The web server has no request in flight.
+5. What cannot be measured is replaced by a wait, and the result says "not measured". What was measured once, and then
+   fails, is unknown, and is waited for.
+6. A server whose port is closed has no requests to lose.
+
+Example: the load balancer checks another URL. Rule 1 holds, but requests keep arriving, and no failed check is logged.
+"""
+
+from console.change.operations.pools.flag_monitor import FlagMonitor
+from console.change.operations.pools.operations import BackendServer
+from console.change.operations.pools.proofs import find_fresh_pool_member
+from console.change.values.proof import Proof, ProofMonitor, ProofResult
+from console.cluster.snapshot import Admin, Health, Snapshot
+from console.cluster.text import pluralize
+from console.instances.plugin_instances import PluginInstances
+from console.ports.flags import FLAGGED_STATUS, CheckAnswer, KeepsFlags, LoggedRequests, RequestCounter
+from console.system.tasks import run_together
+from console.values.immutable import Immutable
+
+MIN_REQUESTS_PER_PEER = 8
+"""For rule 3. A server that still had its share would get none of them with a chance of about 0.1 % or less."""
+MAX_READ_PEERS = 3
+USUAL_REACTION_S = 10.0
+"""Before this time, a wait is normal, so no cause is named for it."""
+SETUP_FIX = "`watchkeeper config test` shows what to correct"
+
+
+class RequestsHaveEnded(Immutable, Proof, tag="RequestsEnded"):
+    """The flag is set. A snapshot shows no more; during a run, `DrainMonitor` applies the rules of this module."""
+
+    waits_for_sessions = True
+    backend_server: BackendServer
+    wait_s: float
+    """For rule 5."""
+
+    @property
+    def description(self) -> str:
+        return f"the checked URL of {self.backend_server.server} fails, no request arrives, and none is in flight"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        name = self.backend_server.server
+        entry, reason = find_fresh_pool_member(snapshot, self.backend_server, since_s)
+        if entry is None:
+            return ProofResult(False, reason, is_data_missing=True)
+        if entry.admin is Admin.READY:
+            return ProofResult(False, f"the flag of {name} is gone", is_permanent_failure=True)
+        return ProofResult(True, f"the flag of {name} is set; its requests were not checked")
+
+    def make_monitor(self, plugins: PluginInstances, deadline_s: float) -> ProofMonitor:
+        return DrainMonitor(self, plugins, deadline_s)
+
+
+class DrainMonitor(FlagMonitor):
+    """The reads of one step."""
+
+    def __init__(self, proof: RequestsHaveEnded, plugins: PluginInstances, deadline_s: float) -> None:
+        super().__init__(proof, proof.backend_server, plugins)
+        self._name = proof.backend_server.server
+        self._wait_s = proof.wait_s
+        self._usual_s = min(USUAL_REACTION_S, deadline_s / 2)
+        self._counter: RequestCounter | None = None
+        self._logged: LoggedRequests | None = None
+        """The newest read of the log that has worked."""
+        self._has_failed_check = False
+        self._has_read_status = False
+        self._peer_counters: list[RequestCounter] = []
+        self._have_peers_enough = False
+
+    async def _measure(self, plugin: KeepsFlags, snapshot: Snapshot, since_s: float) -> ProofResult:
+        """The server's own log is read last, so that it has every request that the other reads rely on."""
+        name = self._name
+        check = await plugin.read_check_answer(name)
+        if problem := _find_check_problem(check, snapshot, name):
+            return ProofResult(False, problem)
+        await self._count_on_peers(plugin, snapshot)
+        in_flight = await plugin.read_requests_in_flight(name)
+        if in_flight.is_port_closed and check.status is None:
+            return ProofResult(True, f"{name} accepts no connections, so it has no requests")
+        logged = await self._read_log(plugin)
+        if logged.problem and self._logged:
+            return ProofResult(False, f"the log of {name} can no longer be read: {logged.problem}")
+        if problem := "" if logged.problem else self._describe_arrivals(logged, check, plugin.get_quiet_s()):
+            usual = f"waiting for the load balancer to stop sending requests to {name}"
+            return ProofResult(False, usual if since_s < self._usual_s else problem)
+        if in_flight.count is None and self._has_read_status:
+            return ProofResult(False, f"the status of {name} can no longer be read: {in_flight.problem}")
+        self._has_read_status = in_flight.count is not None
+        if in_flight.count:
+            return ProofResult(False, f"{name} has {pluralize(in_flight.count, 'request')} in flight")
+        return self._conclude(logged, in_flight.problem, since_s)
+
+    async def _count_on_peers(self, plugin: KeepsFlags, snapshot: Snapshot) -> None:
+        """Rule 3. The count begins when the server's own log has become quiet."""
+        if self._have_peers_enough or not (self._logged and self._logged.quiet_s):
+            return
+        if self._peer_counters:
+            await self._send_probes(snapshot)
+        else:
+            peers = [server.name for server in snapshot.app_servers if server.is_serving][:MAX_READ_PEERS]
+            self._peer_counters = list(map(plugin.make_request_counter, peers))
+        counts = await run_together(*(counter.read() for counter in self._peer_counters))
+        measured = [count.request_count for count in counts if not count.problem]
+        self._have_peers_enough = bool(measured) and sum(measured) >= MIN_REQUESTS_PER_PEER * len(measured)
+
+    async def _read_log(self, plugin: KeepsFlags) -> LoggedRequests:
+        self._counter = self._counter or plugin.make_request_counter(self._name)
+        logged = await self._counter.read()
+        if not logged.problem:
+            if self._logged and logged.quiet_s < self._logged.quiet_s:
+                self._peer_counters = []
+                self._have_peers_enough = False
+            self._has_failed_check |= logged.failed_check_count > 0
+            self._logged = logged
+        return logged
+
+    def _describe_arrivals(self, logged: LoggedRequests, check: CheckAnswer, quiet_s: float) -> str:
+        """Rule 2: why it does not hold yet; empty if it does."""
+        name = self._name
+        is_quiet = logged.quiet_s >= quiet_s
+        fact = f"{name} still gets requests" if logged.request_count and not is_quiet else f"{name} may get requests"
+        if not self._has_failed_check and logged.passed_check_count:
+            return f"{fact}: the load balancer's check passes, so it asks a virtual host that ignores the flag"
+        if not self._has_failed_check:
+            cause = "the load balancer has no active check, or checks another URL"
+            return f"{fact}, and no health check of {check.path} has arrived: {cause}"
+        if is_quiet:
+            return ""
+        if not logged.request_count:
+            return f"{name} has not yet been without requests for {quiet_s:g} s"
+        cause = "the load balancer has not reacted yet, keeps sending on an old connection, or is bypassed"
+        return f"{fact} although it has failed the health check: {cause}"
+
+    def _conclude(self, logged: LoggedRequests, status_problem: str, since_s: float) -> ProofResult:
+        """Rule 5, when nothing that was measured speaks against the drain."""
+        gaps = []
+        if logged.problem:
+            gaps.append(f"new requests ({logged.problem})")
+        elif not self._have_peers_enough:
+            gaps.append("new requests (too few clients and probes were seen on the other servers)")
+        if status_problem:
+            gaps.append(f"requests in flight ({status_problem})")
+        if not gaps:
+            proof = f"no request for {logged.quiet_s:.0f} s while the others got them, and none in flight"
+            return ProofResult(True, f"{self._name} fails the load balancer's check: {proof}")
+        unmeasured = f"not measured on {self._name}: {' and '.join(gaps)}"
+        waited_s = since_s if logged.problem else logged.quiet_s
+        if waited_s < self._wait_s:
+            usual = f"checking that {self._name} stays without requests"
+            waiting = f"waiting for {self._wait_s:g} s (`wait_s`); {unmeasured}"
+            return ProofResult(False, usual if since_s < self._usual_s else waiting)
+        caveat = f"Waited {self._wait_s:g} s; {unmeasured}"
+        return ProofResult(True, caveat, caveat=caveat)
+
+
+def _find_check_problem(check: CheckAnswer, snapshot: Snapshot, name: str) -> str:
+    """Rule 1. No answer is enough only from a server that does not pass its own health check either."""
+    server = snapshot.find_app_server(name)
+    if check.status is None and server and server.health is Health.UP:
+        return f"{check.path} on {name} cannot be requested: {check.problem}; {SETUP_FIX}"
+    if check.status not in (None, FLAGGED_STATUS):
+        return f"{check.path} on {name} answers {check.status}, so its web server ignores the flag; {SETUP_FIX}"
+    return ""

@@ -1,0 +1,54 @@
+"""What the proofs of a drain and of a return with a flag have in common: reads on the server, at a steady pace."""
+
+import math
+import time
+from abc import ABC, abstractmethod
+
+from console.change.operations.pools.operations import BackendServer
+from console.change.values.proof import Proof, ProofResult
+from console.cluster.snapshot import Snapshot
+from console.instances.plugin_instances import PluginInstances
+from console.ports.capabilities import supports
+from console.ports.flags import KeepsFlags, SendsCountedRequests
+from console.system.tasks import run_together
+
+READ_INTERVAL_S = 1.0
+PROBES_PER_SERVER = 2
+MAX_PROBES = 24
+"""In one round."""
+
+
+class FlagMonitor(ABC):
+    """For one step. The server is read only while the snapshot satisfies the proof."""
+
+    def __init__(self, proof: Proof, entry: BackendServer, plugins: PluginInstances) -> None:
+        self._proof = proof
+        self._entry = entry
+        self._plugins = plugins
+        self._read_s = -math.inf
+        self._result = ProofResult(False, f"{entry.server} has not been read yet")
+
+    async def evaluate(self, snapshot: Snapshot, since_s: float, *, sessions_ended: bool = False) -> ProofResult:
+        """With `sessions_ended`, the operator has accepted that requests fail."""
+        result = self._proof.evaluate(snapshot, since_s)
+        plugin = self._plugins.balancers.get(self._entry.balancer)
+        if not result.is_satisfied:
+            return result
+        if not supports(plugin, KeepsFlags):
+            return ProofResult(False, f"{self._entry.balancer} has no flags any more", is_permanent_failure=True)
+        if not self._result.is_satisfied and time.monotonic() - self._read_s >= READ_INTERVAL_S:
+            self._read_s = time.monotonic()
+            self._result = await self._measure(plugin, snapshot, since_s)
+        if sessions_ended and self._proof.waits_for_sessions and not self._result.is_satisfied:
+            caveat = f"{self._entry.server} was not drained, as was confirmed: {self._result.message}"
+            return ProofResult(True, caveat, caveat=caveat)
+        return self._result
+
+    @abstractmethod
+    async def _measure(self, plugin: KeepsFlags, snapshot: Snapshot, since_s: float) -> ProofResult: ...
+
+    async def _send_probes(self, snapshot: Snapshot) -> None:
+        """Requests to the clients' addresses, which the logs count like those of clients."""
+        ports = [prober.port for prober in self._plugins.probers if supports(prober.port, SendsCountedRequests)]
+        count = min(MAX_PROBES, PROBES_PER_SERVER * len(snapshot.app_servers))
+        await run_together(*(port.send_counted_request() for port in ports for _ in range(count)))

@@ -1,0 +1,70 @@
+"""Proves on the server that its load balancer uses it again, before a run may take the next one out.
+
+1. The server is healthy, its flag is gone, and the checked URL no longer fails.
+2. Its log shows a request of a client, or of a probe.
+3. Otherwise, the result says so after a wait. That is no failure: all clients may be bound to other servers.
+
+Example: the load balancer needs three passed checks. The step ends with the first request after them.
+"""
+
+import time
+from http import HTTPStatus
+
+from console.change.operations.pools.flag_monitor import FlagMonitor
+from console.change.operations.pools.operations import BackendServer
+from console.change.operations.pools.proofs import find_health_failure
+from console.change.values.proof import Proof, ProofMonitor, ProofResult
+from console.cluster.snapshot import Admin, Snapshot
+from console.instances.plugin_instances import PluginInstances
+from console.ports.flags import KeepsFlags, RequestCounter
+from console.values.immutable import Immutable
+
+
+class GetsRequestsAgain(Immutable, Proof, tag="GetsRequests"):
+    """The server is healthy and has no flag. During a run, `ReturnMonitor` applies the other rules of this module."""
+
+    backend_server: BackendServer
+    wait_s: float
+    """For rule 3."""
+
+    @property
+    def description(self) -> str:
+        return f"{self.backend_server.server} is healthy, has no flag, and gets requests"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        name = self.backend_server.server
+        failure = find_health_failure(snapshot, name, (self.backend_server,), Admin.READY, since_s)
+        return failure or ProofResult(True, f"{name} is healthy and has no flag")
+
+    def make_monitor(self, plugins: PluginInstances, deadline_s: float) -> ProofMonitor:
+        return ReturnMonitor(self, plugins)
+
+
+class ReturnMonitor(FlagMonitor):
+    """The reads of one step."""
+
+    def __init__(self, proof: GetsRequestsAgain, plugins: PluginInstances) -> None:
+        super().__init__(proof, proof.backend_server, plugins)
+        self._wait_s = proof.wait_s
+        self._counter: RequestCounter | None = None
+        self._passing_since_s = 0.0
+
+    async def _measure(self, plugin: KeepsFlags, snapshot: Snapshot, since_s: float) -> ProofResult:
+        name = self._entry.server
+        check = await plugin.read_check_answer(name)
+        if check.status and check.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+            self._counter = None
+            return ProofResult(False, f"{check.path} on {name} answers {check.status}, although its flag is gone")
+        if self._counter is None:
+            self._counter = plugin.make_request_counter(name)
+            self._passing_since_s = time.monotonic()
+        else:
+            await self._send_probes(snapshot)
+        logged = await self._counter.read()
+        if logged.request_count:
+            return ProofResult(True, f"{name} is healthy, and gets requests again")
+        if time.monotonic() - self._passing_since_s < self._wait_s:
+            return ProofResult(False, f"waiting up to {self._wait_s:g} s for the load balancer to use {name} again")
+        reason = logged.problem or "no request has reached it: ask the owner of the load balancer"
+        caveat = f"Waited {self._wait_s:g} s; the return of {name} was not measured ({reason})"
+        return ProofResult(True, caveat, caveat=caveat)
