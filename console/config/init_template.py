@@ -148,6 +148,10 @@ class InitTemplate:
     """By fingerprint: a server with that certificate, and why no CA confirms it."""
     left_out_backends: Mapping[str, str] = field(default_factory=dict)
     """The reason for each."""
+    is_balancer_managed: bool = True
+    """False: the only one of `balancers` stands for a load balancer that cannot be entered."""
+    instructions: str = ""
+    """What the operator must do on the hosts, in several lines."""
 
     @cached_property
     def nodes(self) -> tuple[NodeLine, ...]:

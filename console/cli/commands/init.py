@@ -49,6 +49,20 @@ PLUGIN_BY_HEALTH_PATH = {"/api/v1/app/health-check": "passwork"}
     help="An nginx.conf, local or over SSH. Repeat for each load balancer.",
 )
 @click.option(
+    "--server",
+    "servers",
+    multiple=True,
+    metavar="HOST",
+    help="An application server, as for `ssh`, if you cannot enter the load balancer. Repeat for each server.",
+)
+@click.option(
+    "--check-url",
+    "checked_url",
+    default="",
+    metavar="URL",
+    help="With --server: what the load balancer checks on each server (default: http://SERVER/health).",
+)
+@click.option(
     "--mongodb",
     "uri",
     metavar="URI",
@@ -117,6 +131,8 @@ def init(
     environment: str | None,
     haproxy_files: tuple[str, ...],
     nginx_files: tuple[str, ...],
+    servers: tuple[str, ...],
+    checked_url: str,
     uri: str | None,
     backends: tuple[str, ...],
     health_path: str,
@@ -139,9 +155,10 @@ def init(
     HOST is a load balancer, as for `ssh`: [USER@]HOST[:PORT]. The other hosts are found from there; name more load
     balancers if it does not know them. At a terminal, the console then opens.
 
-    Instead of HOST, configuration files can be given. Exit code 3 if a connection test fails.
+    Instead of HOST, configuration files can be given, or the application servers with --server. Exit code 3
+    if a connection test fails.
     """
-    has_sources = bool(hosts or haproxy_files or nginx_files or uri)
+    has_sources = bool(hosts or servers or haproxy_files or nginx_files or uri)
     users = {"monitor": monitor_user, "operator": operator_user}
     template = InitTemplate(
         name=name or "",
@@ -160,6 +177,9 @@ def init(
     answers = Answers(
         asks=sys.stdin.isatty() and (test is None or not has_sources),  # a command with all options asks nothing
         hosts=list(hosts),
+        is_balancer_unmanaged=bool(servers),
+        servers=servers,
+        check_url=checked_url,
         files=[*files, *parse_sources("nginx", nginx_files, len(files) + 1)],
         backends=backends,
         members=uri or "",
@@ -181,13 +201,20 @@ def _choose_scope(answers: Answers, *, discover: bool | None) -> None:
     """Decide what is read. Raises UsageError for options that contradict each other."""
     if answers.hosts and (answers.files or discover is False):
         raise UsageError("With HOST, the files are found there: leave out --haproxy, --nginx and --no-discover")
+    if answers.is_balancer_unmanaged and (answers.hosts or answers.files or answers.backends or discover is False):
+        raise UsageError(
+            "With --server, no load balancer is read: leave out HOST, --haproxy, --nginx, --backend and --no-discover"
+        )
+    if answers.check_url and (answers.files or not (answers.is_balancer_unmanaged or answers.asks)):
+        raise UsageError("--check-url needs --server; for the console's own health check, give --health-path")
+    starts_at_hosts = bool(answers.hosts) or answers.is_balancer_unmanaged
     if discover is None:
-        discover = bool(answers.hosts) or (answers.asks and any(file.host for file in answers.files))
+        discover = starts_at_hosts or (answers.asks and any(file.host for file in answers.files))
     if answers.client_certificate and not discover:
         raise UsageError("--client-certificate needs HOST or --discover; or add tlsCertificateKeyFile to the URI")
     if answers.uses_relay and not discover:
         raise UsageError("--relay needs HOST or --discover; or add `relay = true` below [shell] in the cluster file")
-    answers.starts_at_files = not answers.hosts
+    answers.starts_at_files = not starts_at_hosts
     answers.reads_hosts = discover
     if answers.may_search and "operator" in answers.logins:
         answers.logins = {"monitor": answers.logins["operator"], **answers.logins}
@@ -217,9 +244,10 @@ def _continue_with(path: Path, answers: Answers, *, test: bool | None) -> None:
         test = click.confirm("Test all connections now", default=True, err=True)
     if test:
         _test_connections(path)
-    arguments = () if test or answers.may_search else ("config", "test")
+    arguments = () if test or (answers.may_search and not answers.is_balancer_unmanaged) else ("config", "test")
     echo(f"next: {_format_command(path, *arguments)}", err=True)
-    if answers.asks and answers.may_search and os.environ.get("TERM", "") not in ("", "dumb") and can_show_tui():
+    opens_console = answers.asks and answers.may_search and not answers.is_balancer_unmanaged  # it would hide the lines
+    if opens_console and os.environ.get("TERM", "") not in ("", "dumb") and can_show_tui():
         get_settings().cluster = str(path)
         root = click.get_current_context().find_root()
         root.invoke(root.command, **root.params)

@@ -20,6 +20,7 @@ from console.config.init_template import Login
 
 ResultT = TypeVar("ResultT")
 MAX_LINE_LENGTH = 2000
+NO_BALANCER_ANSWER = "none"
 
 
 @dataclass(kw_only=True)
@@ -29,6 +30,11 @@ class Answers:
     asks: bool
     """Questions are possible."""
     hosts: list[str] = field(default_factory=list)
+    is_balancer_unmanaged: bool = False
+    """The load balancer cannot be entered, so the start is `servers`."""
+    servers: Sequence[str] = ()
+    check_url: str = ""
+    """What that load balancer requests from each server."""
     files: Sequence[BalancerConfigSource] = ()
     starts_at_files: bool = False
     """The start is files or a URI. They then decide the names of the nodes, which `--domain` must know in advance."""

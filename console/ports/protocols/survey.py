@@ -16,6 +16,7 @@ from console.ports.protocols.written import (
 from console.ports.secrets import Secret
 
 SURVEY_PLUGIN = "_discovery"
+FLAG_PLUGIN = "flag-file"
 
 
 class SurveysHosts(Protocol):
@@ -29,6 +30,12 @@ class SurveysHosts(Protocol):
 
     async def read_application(self, shell: Shell, inventory: Inventory) -> WrittenApplication:
         """Return the settings of the application, without its database login."""
+
+    async def propose_flags(self, shell: Shell, inventory: Inventory, path: str) -> tuple[Mapping[str, str], str]:
+        """Return settings for the plugin FLAG_PLUGIN, and what to do on this server so that a flag fails this path."""
+
+    def check_flag_path(self, path: str) -> None:
+        """Raises ValueError if a flag cannot be used with this checked path."""
 
     async def read_member_tls(self, shell: Shell, port: int) -> WrittenTls | None:
         """Return how the member with this port uses TLS; None if that is unknown."""

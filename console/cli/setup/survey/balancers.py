@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from console.cli.common.blocking import run_blocking
 from console.cli.common.settings import UsageError
 from console.cli.setup.backends import SERVICE_BY_PORT
-from console.cli.setup.dialogue import Answers, ask_until_valid, say, split_names
+from console.cli.setup.dialogue import NO_BALANCER_ANSWER, Answers, ask_until_valid, say, split_names
 from console.cli.setup.sources import BalancerConfigSource, read_authorities, read_config
 from console.cli.setup.survey.host import THIS_MACHINE, Host, is_plain_host
 from console.cli.setup.survey.site import Site
@@ -20,7 +20,7 @@ from console.ports.protocols import ShellError
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenServer
 from console.values.immutable import Immutable
 
-HOST_QUESTION = "Host of a load balancer, as for `ssh` (Enter: quit)"
+HOST_QUESTION = "Host of a load balancer, as for `ssh` (none: you cannot enter it; Enter: quit)"
 PEER_QUESTION = "Other load balancers, as for `ssh` (Enter: none)"
 
 
@@ -59,6 +59,8 @@ class BalancerSearch:
                     raise
                 say(error.message, "Error: ")
                 ask_until_valid(PEER_QUESTION if self._found else HOST_QUESTION, self._add_all_given)
+            if self._answers.is_balancer_unmanaged:
+                return []
             if not self._found:
                 raise UsageError("No load balancer was read, and nothing was written")
         for balancer in self._found:  # the list grows meanwhile
@@ -102,6 +104,9 @@ class BalancerSearch:
             self._site.notes.append(f"{reason}. A drain does not reach that one: repeat with `{command}`")
 
     def _add_all_given(self, answer: str) -> None:
+        if answer == NO_BALANCER_ANSWER and not self._found:
+            self._answers.is_balancer_unmanaged = True
+            return
         for destination in split_names(answer):
             self._add_given(destination)
 
@@ -195,6 +200,7 @@ def _choose_program(
         reason = "; ".join(problems) or "no HAProxy or nginx there names servers to which it distributes requests"
         rights = "" if host.has_sudo or host.is_root else " without sudo"
         fix = "Name the host of a load balancer, or give its file with --haproxy or --nginx"
+        fix += ". If you cannot enter it, name each application server with --server"
         raise UsageError(f"No load balancer was found on {host.name}{rights}: {reason}. {fix}")
     (plugin, config), *others = programs
     notes = [f"it also runs {name} with {join_names(other.paths)}, which is left out" for name, other in others]

@@ -24,6 +24,7 @@ from console.cli.setup.survey.servers import Applications, find_servers, name_se
 from console.cli.setup.survey.site import Site
 from console.cli.setup.survey.start import set_members
 from console.cli.setup.survey.summary import print_summary
+from console.cli.setup.survey.unmanaged import add_flag_settings, find_named_servers
 from console.config.init_template import BalancerHost, InitTemplate
 from console.ports.secrets import Secret
 from console.ports.sudo_passwords import SudoPasswords
@@ -82,7 +83,11 @@ class Survey:
             balancer_hosts={h.name: BalancerHost(address=h.address, ssh_destination=h.destination) for h in hosts},
             authorities=extract_certificates([self._given.authorities, *(found.authorities for found in balancers)]),
         )
-        template, applications = find_servers(site, self._with_all_backends, answers)
+        if answers.is_balancer_unmanaged:
+            template, applications = find_named_servers(site, self._with_all_backends, answers)
+            template = self._add_public_url(template)
+        else:
+            template, applications = find_servers(site, self._with_all_backends, answers)
         replica_set = MemberSearch(site, answers, template).find(applications)
         if answers.starts_at_files and not replica_set and (answers.logins or template.has_write_probe):
             subject = "--write-probe needs" if template.has_write_probe else "MongoDB users need"
@@ -102,18 +107,29 @@ class Survey:
             template = run_blocking(self._add_tested_settings(site, template, applications))
         return replace(template, failure_domains=parse_failure_domains(template, answers.domains))
 
+    def _add_public_url(self, template: InitTemplate) -> InitTemplate:
+        """No configuration shows it, and without counters only its probe shows what clients get."""
+        if self._answers.asks and not self._given.probe_urls and (url := ask_until_valid(URL_QUESTION, check_url)):
+            self._given = replace(self._given, probe_urls=[url])
+        return replace(template, probe_urls=self._given.probe_urls)
+
     async def _add_tested_settings(
         self, site: Site, template: InitTemplate, applications: Applications
     ) -> InitTemplate:
         say("Testing the connections")
         template = await settings.add_hosts(site, name_servers(site, template))
         template = await settings.add_health_check(site, template, applications)
+        if not template.is_balancer_managed:
+            template = await add_flag_settings(site, template)
         public_name = next(filter(None, (found.public_name for found in applications.values())), "")
         return await add_probes(template, public_name, tries_balancers=self._answers.may_search)
 
     def _ask_for_correction(self, template: InitTemplate) -> None:
         answers = self._answers
         match click.prompt("What to change", type=click.Choice(CORRECTIONS), err=True):
+            case "balancers" | "backends" if answers.is_balancer_unmanaged:
+                answers.servers = ()
+                answers.check_url = ""
             case "balancers":
                 question = f"Hosts of {'the other' if answers.files else 'all'} load balancers"
                 typed = click.prompt(question, default=" ".join(answers.hosts), err=True)

@@ -37,7 +37,7 @@ def find_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[
         return template, {}
     say(f"Reading the application servers {join_names([machine.server.name for machine in template.machines])}")
     run_blocking(_add_servers(site, template, asks=answers.asks))
-    applications = run_blocking(_read_applications(site)) if answers.may_search else {}
+    applications = run_blocking(read_applications(site)) if answers.may_search else {}
     _note_unknown_proxies(site, applications)
     return template, applications
 
@@ -123,7 +123,7 @@ async def _add_servers(site: Site, template: InitTemplate, *, asks: bool) -> Non
     await site.read_inventories(await site.add_hosts(servers, "app", site.get_referrer("balancer"), asks=asks))
 
 
-async def _read_applications(site: Site) -> Applications:
+async def read_applications(site: Site) -> Applications:
     hosts = site.list_hosts("app")
     reads = (
         site.read(
@@ -141,7 +141,7 @@ def _keep_backends_with_application(site: Site, template: InitTemplate) -> InitT
     """
     site = replace(site, passwords=SudoPasswords(may_ask=False))
     run_blocking(_add_servers(site, template, asks=False))
-    applications = run_blocking(_read_applications(site))
+    applications = run_blocking(read_applications(site))
     hosts = site.list_hosts("app")
     found = {host.address for host in hosts if site.inventories[host.name].application_settings}
     if not found and all(host.has_sudo or host.is_root for host in hosts):

@@ -107,8 +107,8 @@ class Site:
             for address in addresses
         }
 
-    async def add_given_host(self, destination: str, name: str = "", *, asks: bool) -> Host:
-        """Log in to a load balancer as `ssh` does with this argument. Raises UsageError if it is no host name."""
+    async def add_given_host(self, destination: str, name: str = "", *, asks: bool, role: str = "balancer") -> Host:
+        """Log in to a host as `ssh` does with this argument. Raises UsageError if it is no host name."""
         if not DESTINATION_PATTERN.fullmatch(destination):
             raise UsageError("Expected a host as for `ssh`: [USER@]HOST[:PORT], without a password or a path")
         async with Site(passwords=None).open_shells() as shells:  # there, no node's name can hide that of the host
@@ -116,9 +116,9 @@ class Site:
                 address = (await shells.route(destination)).address
             except ShellError as error:
                 raise UsageError(str(error)) from None
-        name = name or self._choose_name(_shorten(_get_host_part(destination)), "balancer")
+        name = name or self._choose_name(_shorten(_get_host_part(destination)), role)
         async with self.open_shells() as shells:
-            host = await try_login(shells, Host(name=name, address=address, role="balancer"), destination)
+            host = await try_login(shells, Host(name=name, address=address, role=role), destination)
             [host] = await self._complete(shells, [host], asks=asks)
         return host
 

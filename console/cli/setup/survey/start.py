@@ -3,22 +3,23 @@
 from functools import partial
 
 from console.cli.common.settings import UsageError
-from console.cli.setup.dialogue import Answers, ask_until_valid, say, split_names
+from console.cli.setup.dialogue import NO_BALANCER_ANSWER, Answers, ask_until_valid, say, split_names
 from console.cli.setup.sources import parse_sources
 from console.cli.setup.survey.balancers import BalancerSearch
 from console.cli.setup.survey.members import parse_members
 from console.cli.setup.survey.site import Site
 
-HOST_QUESTION = "Host of a load balancer, as for `ssh` (Enter: give files instead)"
+HOST_QUESTION = "Host of a load balancer, as for `ssh` (none: you cannot enter it; Enter: give files instead)"
 
 
 def ask_for_start(answers: Answers, *, offers_host: bool) -> None:
     """Add hosts, or files and a URI, to the answers. Raises UsageError or click.Abort."""
     if not answers.asks:
-        sources = "--haproxy FILE, --nginx FILE or --mongodb URI, or the HOST of a load balancer"
+        sources = "--haproxy FILE, --nginx FILE or --mongodb URI, or the HOST of a load balancer, or --server HOST"
         raise UsageError(f"Give {sources} (there is no terminal to ask on)")
     if offers_host and (hosts := ask_until_valid(HOST_QUESTION, split_names)):
-        answers.hosts = hosts
+        answers.is_balancer_unmanaged = hosts == [NO_BALANCER_ANSWER]
+        answers.hosts = [] if answers.is_balancer_unmanaged else hosts
         return
     say("Files to read. Press Enter to skip a question.")
     say("For a file on another host: ssh://HOST/PATH, with HOST as in your ~/.ssh/config.")

@@ -23,11 +23,16 @@ def print_summary(site: Site, template: InitTemplate) -> None:
         ),
         "member": (f"Replica set {set_name}", _describe_logins(template)),
     }
-    local = (name for name, *_ in template.balancers if name not in template.balancer_hosts)
+    managed = template.balancers if template.is_balancer_managed else ()
+    local = (name for name, *_ in managed if name not in template.balancer_hosts)
     nodes = [*(NodeLine(name=name, address="this machine", roles=("balancer",)) for name in local), *template.nodes]
     width = max((len(node.name) for node in nodes), default=0)
     echo(err=True)
     say(f"Cluster {template.name} ({template.environment})")
+    if not template.is_balancer_managed:
+        say("Load balancer: not managed; a flag on a server makes its health check fail")
+        say(f"probe {join_names(template.probe_urls)}" if template.probe_urls else "no probe", "  - ")
+        tiers["app"] = "Application servers, as you named them", tiers["app"][1]
     for role, (title, facts) in tiers.items():
         tier = [node for node in nodes if role in node.roles]
         if not tier:
@@ -45,6 +50,10 @@ def print_summary(site: Site, template: InitTemplate) -> None:
 
 def print_tips(template: InitTemplate) -> None:
     """What is useful later, and not needed for the first look."""
+    if template.instructions:
+        echo(f"\n{template.instructions}", err=True)
+        say("`watchkeeper config test` then proves these lines, without taking a server out", "to do: ")
+        say("`watchkeeper help use-any-load-balancer` says what to tell the owner of the load balancer", "to do: ")
     if (
         template.replica_set
         and "operator" not in template.logins
@@ -92,7 +101,8 @@ def _describe_health_check(template: InitTemplate) -> Iterator[str]:
     check = template.shared_health_check if template.servers else {}
     if "path" not in check:
         return
-    source = "" if template.health_token or template.health_path else ", from the load balancer"
+    is_given = template.health_token or template.health_path or not template.is_balancer_managed
+    source = "" if is_given else ", from the load balancer"
     yield f"health check {str(check.get('scheme', 'http')).upper()} {check['path']}{source}"
     for fingerprint, reason in template.pin_reasons.items():
         yield f"pinned certificate, as it cannot be verified ({reason}): SHA-256 {fingerprint}"

@@ -1,0 +1,31 @@
+"""What an application server needs so that a flag can drain it."""
+
+import textwrap
+from collections.abc import Mapping
+
+from console import api
+from plugins.flag_file.settings import PLAIN_PATH_PATTERN, FlagSettings
+from plugins.flag_file.web_server_lines import TEST_SUFFIX, format_apache_lines, format_nginx_lines
+
+FIND_LOG_SCRIPT = "ls -t /var/log/nginx/*access*log /var/log/apache2/*access*log /var/log/httpd/*access*log | head -n 1"
+"""The log that was written last: the load balancer's checks never stop. `config test` proves the choice."""
+
+
+def check_flag_path(path: str) -> None:
+    FlagSettings(path=path)
+
+
+async def propose_flags(shell: api.Shell, inventory: api.Inventory, path: str) -> tuple[Mapping[str, str], str]:
+    """If no unit shows which web server runs there, the text has the lines of both."""
+    settings = FlagSettings(path=path)
+    log = (await shell.run(["sh", "-c", FIND_LOG_SCRIPT])).stdout.strip()
+    has_nginx = any("nginx" in name for name in inventory.services)
+    has_apache = any("apache" in name or "httpd" in name for name in inventory.services)
+    parts = [("Run:", f"sudo touch {settings.flag}{TEST_SUFFIX}\n")]
+    if has_nginx or not has_apache:
+        parts.append(("For nginx, add to the `server` block, and reload:", format_nginx_lines(settings)))
+    if has_apache or not has_nginx:
+        title = "For Apache, enable the modules rewrite and status, add to the top of <VirtualHost>, and reload:"
+        parts.append((title, format_apache_lines(settings)))
+    text = "".join(f"{title}\n{textwrap.indent(lines, '    ')}" for title, lines in parts)
+    return {"access_log": log} if PLAIN_PATH_PATTERN.fullmatch(log) else {}, text
