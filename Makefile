@@ -7,10 +7,11 @@ TOOLS := $(VENV)/supply-chain
 SITE_TOOLS := $(VENV)/site
 PROGRAMS := .programs
 NGINX_PREFIX := $(CURDIR)/$(PROGRAMS)/nginx
+BALANCERS_PREFIX := $(CURDIR)/$(PROGRAMS)/balancers
 MONGOSH := $(PROGRAMS)/mongosh/node_modules/.bin/mongosh
 OLD_MONGOD := $(PROGRAMS)/mongodb-7.0/bin/mongod
 
-export PATH := $(PATH):$(NGINX_PREFIX)/bin:$(CURDIR)/$(dir $(MONGOSH))
+export PATH := $(PATH):$(NGINX_PREFIX)/bin:$(BALANCERS_PREFIX)/bin:$(CURDIR)/$(dir $(MONGOSH))
 # Without stored bytecode, each child process of a test compiles the console.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -101,10 +102,13 @@ animation: programs  ## record the animation of the README from the demo; needs 
 	$(BIN)/python -m tests.animation
 
 # Before the tests, because these have timeouts, and some have no network.
-programs: $(READY)  ## download mongod and haproxy unless they are installed, and with micromamba a current nginx
+programs: $(READY)  ## download mongod and haproxy unless they are installed, and with micromamba nginx, Traefik and Caddy
 	$(BIN)/python -c 'from console.lab import programs; print(programs.find_mongod(), programs.find_haproxy())'
 	if command -v micromamba && [ ! -x $(NGINX_PREFIX)/bin/nginx ]; then \
 		micromamba create --yes --quiet --prefix $(NGINX_PREFIX) --channel conda-forge nginx=1.31.1; \
+	fi
+	if command -v micromamba && [ ! -x $(BALANCERS_PREFIX)/bin/traefik ]; then \
+		micromamba create --yes --quiet --prefix $(BALANCERS_PREFIX) --channel conda-forge traefik=3.7.1 caddy=2.11.2; \
 	fi
 
 $(TOOLS)/.ready: Makefile  # tools with dependencies of their own, which the console does not need

@@ -110,7 +110,7 @@ def test_status_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     pool += " unresolved state_source symptom outcomes"
     assert set(document["app_servers"][0]["pools"][0]) == set(pool.split())
     assert set(document["balancers"][0]) == set(
-        ["name", "plugin", "health", "reason", "version", "uptime_s", "age_s", "failover"]
+        ["name", "plugin", "managed", "health", "reason", "version", "uptime_s", "age_s", "failover"]
     )
     assert set(document["replica_set"]) == set(
         ["name", "term", "config_version", "primary", "votes", "majority", "members"]

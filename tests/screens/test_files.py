@@ -30,6 +30,7 @@ from tests.screens import (
     test_takeover_screens,
     test_timeline_screens,
     test_topology_screens,
+    test_unmanaged_screens,
 )
 from tests.screens.approved import SCREENSHOTS, list_files
 
@@ -64,6 +65,7 @@ CASES = (
     *test_takeover_screens.SCREENS,
     *test_timeline_screens.SCREENS,
     *test_topology_screens.SCREENS,
+    *test_unmanaged_screens.SCREENS,
 )
 
 

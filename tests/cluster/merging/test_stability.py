@@ -3,7 +3,7 @@
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.snapshot import Health
+from console.cluster.snapshot import Health, Snapshot
 from console.cluster.views import HealthView
 from tests.cluster.pictures import AT
 
@@ -24,12 +24,18 @@ def seen(*checks: tuple[HealthView, float]) -> list[tuple[Health, str]]:
 
 
 def test_a_flapping_server_stays_down_and_causes_few_events() -> None:
-    board, events = ObservationStore(LAYOUT), []
-    board.put(UP, 0.0)
-    before = board.make_snapshot(0.0, AT)
-    for second in range(1, 61):
+    others = [NodeLine(name=f"app{number}", address=f"10.0.1.1{number}", roles=("app",)) for number in (2, 3)]
+    board, events = ObservationStore(Layout(cluster="small", nodes=(*LAYOUT.nodes, *others))), []
+
+    def observe(second: int) -> Snapshot:
         board.put((UP, DOWN)[second % 2], second)
-        now = board.make_snapshot(second, AT)
+        for node in others:
+            board.put(HealthView(server=node.name, health=Health.UP), second)
+        return board.make_snapshot(second, AT)
+
+    before = observe(0)
+    for second in range(1, 61):
+        now = observe(second)
         events += [event for event in diff_snapshots(before, now) if event.subject == "app1"]
         before = now
     assert before.app_servers[0].reason == "unstable: 3 failures within a minute"

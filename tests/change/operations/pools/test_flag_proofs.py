@@ -1,0 +1,115 @@
+"""What a drain and a return with a flag accept as proof, and what their results say."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import pytest
+
+from console.change.planning.plan_storage import decode_plan, encode_plan
+from console.cluster.snapshot import Admin
+from console.ports.flags import RequestsInFlight
+from console.session import Session
+from console.values.outcome import Outcome
+from tests.change.action_cases import read_all, start_confirmed
+from tests.change.unmanaged_site import ScriptedFlags, open_unmanaged_site
+
+pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
+
+
+@pytest.fixture
+async def session(tmp_path: Path) -> AsyncIterator[Session]:
+    async with open_unmanaged_site(tmp_path, has_flags=True) as (opened, _):
+        yield opened
+
+
+@pytest.fixture
+def flags(session: Session) -> ScriptedFlags:
+    return session.plugins.balancers["external"]
+
+
+async def run_action(session: Session, action: str) -> tuple[Outcome, str]:
+    await read_all(session)
+    run = start_confirmed(
+        session, session.make_plan(action, "app2", {} if action == "ready" else {"at-deadline": "undo"})
+    )
+    return await run.wait(), run.events[-1].message
+
+
+async def test_a_measured_drain_and_return_have_no_caveat(session: Session) -> None:
+    assert await run_action(session, "drain") == (Outcome.DONE, "Drain app2: done")
+    assert await run_action(session, "ready") == (Outcome.DONE, "Make app2 ready: done")
+
+
+@pytest.mark.parametrize(
+    ("logged", "cause"),
+    [
+        ({"request_count": 9, "quiet_s": 0.0}, "keeps sending on an old connection"),
+        ({"failed_check_count": 0}, "has no active check, or checks another URL"),
+        ({"failed_check_count": 0, "passed_check_count": 3}, "a virtual host that ignores the flag"),
+    ],
+)
+async def test_a_server_that_may_get_requests_is_not_stopped(
+    session: Session, flags: ScriptedFlags, logged: dict[str, object], cause: str
+) -> None:
+    flags.log_overrides["app2"] = logged
+    outcome, message = await run_action(session, "stop")
+    assert (outcome, flags.states["app2"]) == (Outcome.FAILED, Admin.READY)
+    assert cause in message
+    assert session.snapshot.find_app_server("app2").health == "up"
+
+
+@pytest.mark.parametrize(
+    ("status", "cause"), [(200, "ignores the flag"), (500, "ignores the flag"), (None, "cannot be requested")]
+)
+async def test_the_checked_url_must_fail_because_of_the_flag(
+    session: Session, flags: ScriptedFlags, status: int | None, cause: str
+) -> None:
+    flags.flagged_status = status
+    outcome, message = await run_action(session, "drain")
+    assert outcome is Outcome.FAILED
+    assert cause in message
+
+
+async def test_requests_in_flight_are_waited_for(session: Session, flags: ScriptedFlags) -> None:
+    flags.in_flight = RequestsInFlight(count=2)
+    assert "app2 has 2 requests in flight" in (await run_action(session, "drain"))[1]
+
+
+async def test_a_flag_that_is_already_set_is_proved_again(session: Session, flags: ScriptedFlags) -> None:
+    flags.states["app2"] = Admin.DRAIN
+    flags.log_overrides["app2"] = {"request_count": 9, "quiet_s": 0.0}
+    assert (await run_action(session, "drain"))[0] is Outcome.FAILED
+
+
+async def test_silence_on_a_quiet_site_is_not_measured(session: Session, flags: ScriptedFlags) -> None:
+    flags.log_overrides = {name: {"request_count": 0} for name in flags.states}
+    outcome, message = await run_action(session, "drain")
+    assert outcome is Outcome.DONE
+    assert "Waited 30 s; not measured on app2: new requests (too few clients and probes" in message
+    assert "the return of app2 was not measured (no request has reached it" in (await run_action(session, "ready"))[1]
+
+
+async def test_a_log_that_stops_working_is_not_replaced_by_a_wait(session: Session, flags: ScriptedFlags) -> None:
+    flags.log_overrides["app2"] = {"request_count": 9, "quiet_s": 0.0}
+    asyncio.get_running_loop().call_later(20, flags.log_overrides.update, {"app2": {"problem": "no such file"}})
+    outcome, message = await run_action(session, "drain")
+    assert outcome is Outcome.FAILED
+    assert "can no longer be read: no such file" in message
+
+
+@pytest.mark.parametrize(("before", "action"), [(Admin.READY, "drain"), (Admin.DRAIN, "ready")])
+async def test_a_flag_that_cannot_be_changed_stays_as_it_is_shown(
+    session: Session, flags: ScriptedFlags, before: Admin, action: str
+) -> None:
+    flags.states["app2"] = before
+    flags.refusal = "app2: Read-only file system"
+    outcome, message = await run_action(session, action)
+    assert outcome is Outcome.FAILED
+    assert "Read-only file system" in message
+    assert (await read_all(session)).find_app_server("app2").admin_states == {before}
+
+
+async def test_the_proofs_can_be_stored(session: Session) -> None:
+    plan = session.make_plan("restart", "app2")
+    assert decode_plan(encode_plan(plan)).steps == plan.steps
