@@ -66,6 +66,8 @@ def describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterato
         later = "" if usage is None else f", {usage:.0%} after one more loss"
         sessions = pluralize(then.sessions or 0, "session")
         yield f"the peak of {sessions} would fill {then.session_limit_usage:.0%} of one server's limit{later}"
+    elif not after.may_count_requests:
+        yield "the peak is unknown, because no requests are counted"
     elif then.requests_per_s is None:
         yield f"the peak is unknown: the load balancers were watched for {format_rounded_duration(load.window_s)} only"
     else:

@@ -6,6 +6,7 @@ Invariant: after that many losses, the model serves clients in every present wor
 2. A server is not spare if the others have no room for the peak, or while a backend has none.
 3. The other roles do not answer for a backend that is down, but they do for one whose servers may recover.
 4. A member is not spare if a server could not follow to the next Primary.
+5. A load balancer that is not managed is never lost, because nothing is known about its redundancy.
 
 Example: app1 and app2 share their nginx with the two load balancers, so only one of three servers can be lost.
 """
@@ -66,6 +67,7 @@ def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
     balancers = count_tolerated_losses(site, "balancer")
     return FaultTolerance(
         balancers=balancers,
+        are_balancers_known=snapshot.unmanaged_balancer is None,
         app_servers=limit_by_load(count_tolerated_losses(site, "app"), within_limits),
         members=count_tolerated_losses(site, "member"),
         machines=machines,
@@ -94,7 +96,7 @@ def would_address_move(snapshot: Snapshot, address: str) -> bool:
 
 def _list_request_limits(site: Site, world: World, losses: Losses) -> Iterator[int]:
     """Each choice of lost load balancers is tried. Each backend behind the remaining ones then needs one server."""
-    units = losses.list_units("balancer", site.balancers)
+    units = losses.list_units("balancer", () if site.snapshot.unmanaged_balancer else site.balancers)
     has_servers = losses.includes("app") or any(unit & site.servers.keys() for unit in losses.shared_units)
     if not (units or has_servers) or not (site.balancers or site.server_groups):
         return

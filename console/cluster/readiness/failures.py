@@ -104,7 +104,7 @@ def _describe_unidentified_machine(snapshot: Snapshot, lost: Set[str]) -> str:
 def _list_unlisted_nodes(snapshot: Snapshot) -> list[str]:
     """Those that a load balancer or the replica set has, but the cluster file does not."""
     listed = {node.name for node in snapshot.nodes}
-    tiers = snapshot.balancers, snapshot.replica_set.members, [s for s in snapshot.app_servers if s.entries]
+    tiers = snapshot.managed_balancers, snapshot.replica_set.members, [s for s in snapshot.app_servers if s.entries]
     return list(dict.fromkeys(part.name for tier in tiers for part in tier if part.name not in listed))
 
 

@@ -13,6 +13,9 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.values.immutable import Immutable
 
+UNMANAGED_BALANCER = Verification(
+    None, "it is not managed: ask its owner whether it has a standby, and checks the servers"
+)
 UNSAVED_STATE = Verification(
     None, "firewall rules, kernel settings, addresses and routes that were never saved show only after a real reboot"
 )
@@ -70,7 +73,9 @@ def assess_readiness(snapshot: Snapshot, measured: Sequence[Pause] = (), drills:
     """`measured`: the pauses of past takeovers. Both lists have the newest first."""
     rows = [_make_row(snapshot, prediction, measured, drills) for prediction in predict_failures(snapshot)]
     unsaved = make_test(snapshot, "unsaved state", "", snapshot.cluster, UNSAVED_STATE)
-    return Readiness(tuple(sorted(rows, key=_rank)), (unsaved,))
+    unmanaged = make_test(snapshot, "load balancer", "", snapshot.cluster, UNMANAGED_BALANCER)
+    common_tests = (unmanaged, unsaved) if snapshot.unmanaged_balancer else (unsaved,)
+    return Readiness(tuple(sorted(rows, key=_rank)), common_tests)
 
 
 def make_takeover_test(snapshot: Snapshot, prediction: FailurePrediction) -> ReadinessTest:

@@ -82,7 +82,10 @@ def _list_corrections(
     if measured or declared or own.action or (own.view == "logs" and get_layer(finding)):
         yield PossibleStep(correction=common)
     elif finding.code == "address-failing" and not own.can_be_opened:
-        yield PossibleStep(correction=Correction(f"{own.label}; begin on {abbreviate_names(suspects)}", suspects))
+        if snapshot.unmanaged_balancer and suspects == (snapshot.unmanaged_balancer.name,):
+            yield PossibleStep(correction=Correction(f"{own.label}; ask the owner of the load balancer", ()))
+        else:
+            yield PossibleStep(correction=Correction(f"{own.label}; begin on {abbreviate_names(suspects)}", suspects))
 
 
 def _has_fault_followed_address(

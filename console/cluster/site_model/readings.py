@@ -135,6 +135,8 @@ def _has_unexplained_errors(entry: PoolMember, usual_errors: int) -> bool:
 
 
 def _read_server(snapshot: Snapshot, server: AppServer) -> Reading:
+    if server.health is Health.UP and server.has_flag and not server.known_pool_entries:
+        return PROBABLY_WORKING  # its unread flag may keep its clients away
     failing_backends = list_failing_backends(server)
     if server.health is Health.UP and not failing_backends:
         return WORKING
@@ -178,6 +180,8 @@ def _read_member(snapshot: Snapshot, member: Member) -> Reading:
 
 
 def _read_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
+    if not balancer.is_managed:
+        return WORKING  # only its servers can be read or changed
     host = balancer.failover
     if balancer.health is Health.UNKNOWN:
         return _guess_balancer(snapshot, balancer)

@@ -46,7 +46,7 @@ class FailureDomain(Immutable, kw_only=True):
 
 def list_failure_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
     """Every failure domain by name; last, everything that has none."""
-    tiers = snapshot.balancers, snapshot.app_servers, snapshot.replica_set.members
+    tiers = snapshot.managed_balancers, snapshot.app_servers, snapshot.replica_set.members
     names = sorted({part.domain for tier in tiers for part in tier}, key=lambda name: (not name, name))
     return tuple(_assess_domain(snapshot, name) for name in names)
 
@@ -108,7 +108,7 @@ def find_disagreeing_peers(snapshot: Snapshot, member: Member) -> Iterator[tuple
 def _assess_domain(snapshot: Snapshot, name: str) -> FailureDomain:
     domain = FailureDomain(
         name=name,
-        balancers=tuple(balancer.name for balancer in snapshot.balancers if balancer.domain == name),
+        balancers=tuple(balancer.name for balancer in snapshot.managed_balancers if balancer.domain == name),
         app_servers=tuple(server.name for server in snapshot.app_servers if server.domain == name),
         members=tuple(member.name for member in snapshot.replica_set.members if member.domain == name),
     )
