@@ -10,7 +10,7 @@ from console.change.runbook.library import adapt_to_site, load_runbook
 from console.change.runbook.operator import StageTask
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.plan import PlanError
-from console.cluster.fault_tolerance.whatif import SafetyGrade
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.readiness.report import assess_readiness
 from console.cluster.snapshot import Admin, Severity
 from console.cluster.verdict.verdict import Condition, assess_cluster
@@ -153,6 +153,8 @@ async def test_an_unread_flag_refuses_only_its_own_server(site: Site) -> None:
     assert "restore the connection to app2" in refusal(session.make_plan("restart", "app2"))
     plan = session.make_plan("drain", "app1")
     assert (plan.blocking_checks, plan.impact.after.servers_up) == ((), 1)
+    assert plan.impact.grade is SafetyGrade.DEGRADED
+    assert snapshot.fault_tolerance.app_servers == 1
 
 
 @WITH_FLAGS

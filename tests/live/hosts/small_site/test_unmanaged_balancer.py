@@ -105,7 +105,7 @@ def test_a_site_behind_traefik_is_set_up_and_patched_without_a_failed_request(si
         rebooted.append(machine)
 
     with Console(site.bob.make_command("watchkeeper")) as console:
-        console.wait_for("● HEALTHY")
+        console.wait_for("● HEALTHY.*can lose 1 machine")
         with run_clients(address, "/read", "/slow.php") as results:
             try:
                 console.patch_all_hosts(reboot)
