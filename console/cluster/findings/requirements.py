@@ -55,7 +55,7 @@ def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
     """There are fewer than two load balancers. One alone is a single point of failure."""
     total = len(snapshot.balancers)
-    if total < MIN_BALANCERS:
+    if total < MIN_BALANCERS and not snapshot.unmanaged_balancer:
         text = f"{pluralize(total, 'load balancer')}: {MIN_BALANCERS} are needed to tolerate the loss of one."
         yield make_warning(snapshot.cluster, text)
 
@@ -188,7 +188,7 @@ def detect_critical_failure_domain(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_server_without_health_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer has no health check for one of its servers."""
     for server in snapshot.app_servers:
-        if unchecked := [entry for entry in server.entries if not entry.checked]:
+        if unchecked := [entry for entry in server.entries if entry.lacks_check]:
             yield make_warning(server.name, f"{server.name} has no health check in {join_backend_names(unchecked)}.")
 
 
@@ -206,8 +206,9 @@ def detect_check_ignoring_body(snapshot: Snapshot) -> Iterator[Finding]:
     Info if the console cannot tell whether the check also tests the body.
     """
     for server in snapshot.app_servers:
-        status_only = [entry for entry in server.entries if entry.checked and entry.check_reads_body is False]
-        unknown = [entry for entry in server.entries if entry.checked and entry.check_reads_body is None]
+        checked = [entry for entry in server.entries if entry.checked and not entry.is_assumed]
+        status_only = [entry for entry in checked if entry.check_reads_body is False]
+        unknown = [entry for entry in checked if entry.check_reads_body is None]
         if status_only:
             text = (
                 f"The health check of {server.name} in {join_backend_names(status_only)} tests only the status code, "

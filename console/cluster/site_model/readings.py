@@ -158,6 +158,8 @@ def _find_suspect_servers(pool: Sequence[ServerEntry]) -> set[str]:
 
 
 def _read_server(snapshot: Snapshot, server: AppServer) -> Reading:
+    if server.health is Health.UP and server.has_flag and not server.known_pool_entries:
+        return PROBABLY_WORKING  # its unread flag may keep its clients away
     failing_backends = list_failing_backends(server)
     if server.health is Health.UP and not failing_backends:
         return WORKING
@@ -205,6 +207,8 @@ def _is_seen_by_peer(member: Member) -> bool:
 
 
 def _read_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
+    if not balancer.is_managed:
+        return WORKING  # only its servers can be read or changed
     host = balancer.failover
     if balancer.health is Health.UNKNOWN:
         return _guess_balancer(snapshot, balancer)

@@ -96,6 +96,14 @@ class PoolMember(Immutable, kw_only=True):
     """Set by the console: it is not ready, and its counter has just shown a new request."""
     checked: bool = True
     """A health check is configured for this server."""
+    can_be_checked: bool = True
+    """False if its load balancer has no active health checks at all."""
+    is_assumed: bool = False
+    """Its load balancer is not managed, so `check` only repeats this console's own health check."""
+    flag_wait_s: float | None = None
+    """Its state is a flag on the server, which the load balancer gets this long to notice; None: it has no flag."""
+    flag_problem: str = ""
+    """Why its flag cannot be read, or else why it cannot be changed; empty: it can."""
     check_reads_body: bool | None = None
     """The check tests more than the status code; None if unknown."""
     retry_interval_s: float | None = None
@@ -156,6 +164,20 @@ class PoolMember(Immutable, kw_only=True):
         return self.known and self.admin is Admin.READY and usable and not self.unpublished
 
     @property
+    def lacks_check(self) -> bool:
+        """No health check is configured, although its load balancer could have one."""
+        return self.can_be_checked and not self.checked
+
+    @property
+    def has_flag(self) -> bool:
+        return self.flag_wait_s is not None
+
+    @property
+    def is_always_ready(self) -> bool:
+        """Nothing can take it out of service: it gets requests until its load balancer notices a failure."""
+        return self.is_assumed and not self.has_flag
+
+    @property
     def saves_state(self) -> bool:
         """This console writes the state file that applies to it."""
         return self.saved is not None and not self.saved.is_foreign and not self.saved.problem
@@ -199,7 +221,9 @@ class PoolMember(Immutable, kw_only=True):
             "saturated": self.saturated,
         }
         facts = ", ".join(fact for fact, applies in applies_by_fact.items() if applies)
-        return f"{self.admin}/{check}" + (f" ({facts})" if facts else "")
+        has_own_check = self.can_be_checked and not self.is_assumed
+        state = f"{self.admin}/{check}" if has_own_check or not self.known else str(self.admin)
+        return state + (f" ({facts})" if facts else "")
 
 
 class WrittenLine(Immutable, kw_only=True):
@@ -316,6 +340,16 @@ class AppServer(Immutable, kw_only=True):
         return self.health is Health.UP and bool(serving) and not any(entry.fault for entry in serving)
 
     @property
+    def has_flag(self) -> bool:
+        """A flag on it takes it out of a load balancer that is not managed."""
+        return any(entry.has_flag for entry in self.entries)
+
+    @property
+    def is_always_ready(self) -> bool:
+        """Its load balancer is not managed, and it has no flag."""
+        return any(entry.is_always_ready for entry in self.entries)
+
+    @property
     def known_pool_entries(self) -> list[PoolMember]:
         """Its entries on the load balancers that answer."""
         return [entry for entry in self.entries if entry.known]
@@ -353,6 +387,8 @@ class Balancer(Immutable, kw_only=True):
 
     name: str
     plugin: str = ""
+    is_managed: bool = True
+    """False: this console can neither read nor change it. UP then only means that its entries count."""
     address: str = ""
     domain: str = ""
     health: Health = Health.UNKNOWN
