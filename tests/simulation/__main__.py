@@ -22,6 +22,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--runs", type=int, help="number of runs (default: 100, or no limit with --minutes)")
     parser.add_argument("--minutes", type=float, help="start no run after this much CPU time")
     parser.add_argument("--outages", action="store_true", help="skip the seeds in which the card meets no hard outage")
+    parser.add_argument("--unmanaged", action="store_true", help="skip the seeds whose load balancer is managed")
     parser.add_argument("--stories", action="store_true", help="also print the runs without a violation")
     parser.add_argument("--keep-going", action="store_true", help="print each violation without shrinking, and go on")
     parser.add_argument("--counts", action="store_true", help="print how often each action and fault has occurred")
@@ -29,6 +30,12 @@ def parse_options() -> argparse.Namespace:
     if any(limit is not None and limit <= 0 for limit in (options.runs, options.minutes)):
         parser.error("--runs and --minutes must be above 0")
     return options
+
+
+def is_selected(scenario: Scenario, options: argparse.Namespace) -> bool:
+    if options.unmanaged and scenario.site.is_managed:
+        return False
+    return not options.outages or may_reach_outage(scenario)
 
 
 def shrink_violation(scenario: Scenario, violation: Violation) -> Scenario:
@@ -44,7 +51,7 @@ def main() -> int:
     collect_garbage_rarely()
     counts: Counter[str] = Counter()
     simulated_s = 0.0
-    seeds = (s for s in itertools.count(options.seed) if not options.outages or may_reach_outage(generate_scenario(s)))
+    seeds = (seed for seed in itertools.count(options.seed) if is_selected(generate_scenario(seed), options))
     for seed in options.seeds or itertools.islice(seeds, options.runs or (None if options.minutes else 100)):
         scenario = generate_scenario(seed)
         timeline = play(scenario)

@@ -6,6 +6,7 @@ work, because clients depend on these. No sequence is written for a particular f
 
 import random
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import TypeVar
 
 from tests.simulation.scenario import (
@@ -22,11 +23,12 @@ from tests.simulation.scenario import (
     Scenario,
     Wait,
 )
-from tests.simulation.world.faults import ALL_ROLES, FAULT_KINDS, Fault
+from tests.simulation.world.faults import FAULT_KINDS, Fault
 from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
 
 ChoiceT = TypeVar("ChoiceT")
 
+UNMANAGED_SHARE = 0.125
 WEIGHT_BY_FAULT = {"console link": 3, "lost answers": 1, "sudo": 1, "broken file": 1, "faulty client": 1}
 """All others have 2. Those with 1 show only if a change meets them."""
 ACTIONS_BY_WAITING_FAULT = {
@@ -95,7 +97,7 @@ VALUES_BY_RUNBOOK = {
 
 def generate_scenario(seed: int) -> Scenario:
     dice = random.Random(seed)
-    site = _generate_site(dice)
+    site = _vary_balancer(_generate_site(dice), seed)
     return Scenario(site, list(_EventGenerator(dice, site).generate()))
 
 
@@ -118,6 +120,22 @@ def _generate_site(dice: random.Random) -> Site:
     )
 
 
+def _vary_balancer(site: Site, seed: int) -> Site:
+    """The site, or the same behind a load balancer that is not managed. Other seeds must not notice these dice."""
+    dice = random.Random(f"unmanaged {seed}")
+    if dice.random() >= UNMANAGED_SHARE:
+        return site
+    return replace(
+        site,
+        balancer_count=0,
+        shares_service=False,
+        admin_servers=(),
+        preempts=True,
+        has_flags=dice.random() < 0.7,
+        external_kind=dice.choice(("usual", "usual", "usual", "fails open", "no check")),
+    )
+
+
 def _list_actions(role: Role) -> tuple[str, ...]:
     return *COMMON_ACTIONS[role], *RARE_ACTIONS[role]
 
@@ -132,7 +150,7 @@ class _EventGenerator:
     def __init__(self, dice: random.Random, site: Site) -> None:
         self._dice = dice
         self._site = site
-        self._preferred_role = dice.choice(ALL_ROLES)
+        self._preferred_role = dice.choice(site.roles)
         self._affected_nodes: set[str] = set()
 
     def generate(self) -> Iterator[Event]:
@@ -169,7 +187,7 @@ class _EventGenerator:
 
     def _choose_node(self) -> tuple[str, Role]:
         """The first nodes have the address and the Primary, and the second ones take over."""
-        role = self._choose({role: 4 if role == self._preferred_role else 1 for role in ALL_ROLES})
+        role = self._choose({role: 4 if role == self._preferred_role else 1 for role in self._site.roles})
         return self._choose(dict(zip(self._site.list_nodes(role), (4, 3, 2, 1, 1), strict=False))), role
 
     def _choose_fault(self, after_steps: int = 0) -> Fault:
@@ -222,9 +240,10 @@ class _EventGenerator:
     def _work_on_several_nodes(self) -> Iterator[Event]:
         """One node is taken out, and each tier gets a change: these must keep what the earlier ones have set."""
         dice = self._dice
-        role = dice.choice(("app", *ALL_ROLES))
+        roles = self._site.roles
+        role = dice.choice(("app", *roles))
         yield self._make_act(dice.choice(LEAVING_ACTIONS[role]), dice.choice(self._site.list_nodes(role)))
-        for role in dice.sample(ALL_ROLES, len(ALL_ROLES)):
+        for role in dice.sample(roles, len(roles)):
             act = self._choose_action(dice.choice(self._site.list_nodes(role)), role)
             yield from (*_cause_need(act), act)
             if act.action in SEQUEL_BY_ACTION and dice.random() < 0.7:

@@ -30,6 +30,7 @@ from tests.simulation.operator.dashboard import follow_card
 from tests.simulation.operator.desk import Desk
 from tests.simulation.operator.replacement import replace_machine
 from tests.simulation.operator.runbooks import RunbookOperator
+from tests.simulation.ports import flags
 from tests.simulation.ports.link import CURRENT_WORLD
 from tests.simulation.scenario import (
     OPERATION_ID,
@@ -46,6 +47,7 @@ from tests.simulation.scenario import (
     Wait,
 )
 from tests.simulation.timeline import Timeline
+from tests.simulation.world.external_balancer import EXTERNAL_NAME
 from tests.simulation.world.faults import Fault
 from tests.simulation.world.world import World
 from tests.speed import find_memory_disk
@@ -76,6 +78,7 @@ def _isolate(timeline: Timeline) -> Iterator[None]:
     identifiers = random.Random(0)
     with pytest.MonkeyPatch.context() as patches:
         patches.setitem(sys.modules, "plugins.simulated", ports)
+        patches.setitem(sys.modules, "plugins.simulated_flags", flags)
         patches.setitem(memory.WORLDS_BY_NAME, "default", _prepare_memory(timeline.world))
         patches.setattr("secrets.token_hex", lambda length: identifiers.randbytes(length).hex())
         patches.setattr(task_module, "_FAILURES", failed_tasks := {})
@@ -100,11 +103,13 @@ def _format_cluster_file(world: World) -> str:
     tables = ['name = "shop"\nenvironment = "test"']
     tables += [f"[{name}]\n{PLUGIN}" for name in ("replica_set", "health", "shell", "facts")]
     tables += [f"[application]\n{PLUGIN}"] if site.reads_versions else []
-    tables += [f"[roles.{role}.service]\n{PLUGIN}" for role in ("app", "balancer", "member")]
+    tables += [f"[roles.{role}.service]\n{PLUGIN}" for role in sorted(site.roles)]
     tables += [f"[roles.{role}.size]\n{PLUGIN}" for role in ("app", "member")]
     tables += [f"[roles.balancer.failover]\n{PLUGIN}"] if site.balancer_count > 1 else []
     tables += [f'[[probes]]\nname = "site"\n{PLUGIN}'] if site.has_probe else []
     tables += [f'[[balancers]]\nname = "{name}"\n{PLUGIN}' for name in site.list_nodes("balancer")]
+    if site.has_flags and not site.is_managed:
+        tables.append(f'[[balancers]]\nname = "{EXTERNAL_NAME}"\nplugin = "simulated_flags"')
     for node in world.nodes.values():
         table = f'[[nodes]]\nname = "{node.name}"\naddress = "{node.address}"\nroles = ["{node.role}"]'
         if node.name not in site.role_by_node:

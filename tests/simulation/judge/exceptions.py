@@ -54,8 +54,8 @@ def can_measure(service: str, world: World) -> bool:
     """Whether a probe or the counters would show that this service fails. The probe asks the backend `app`."""
     if service == "writes" or (service == "app" and world.site.has_probe):
         return True
-    is_counted = world.front is not None and world.front.node.answer_to_console == "answer"
-    return is_counted and world.site.requests_per_s > STEADY_REQUESTS_PER_S
+    is_read = world.front is not None and world.front.node.answer_to_console == "answer"
+    return world.site.is_managed and is_read and world.site.requests_per_s > STEADY_REQUESTS_PER_S
 
 
 def can_know_versions(world: World) -> bool:
@@ -163,5 +163,6 @@ RECOVERED_SERVER_SENTENCE = (
 
 
 def _restarts_recovered_server(change: Change, world: World) -> bool:
-    entries = world.front.entries.values() if world.front and change.action == "restart" else ()
+    is_possible = world.site.is_managed and change.action == "restart"
+    entries = world.front.entries.values() if world.front and is_possible else ()
     return any(e.node.name == change.target and world.is_healthy(e.node) and not e.passes_check for e in entries)

@@ -100,7 +100,8 @@ def _describe_failing_return(node: Node, world: World, comparison: Comparison) -
     """With steady traffic that the others served, the counters show a server that returns and fails."""
     before = comparison.before
     has_returned = node.fails_requests and world.has_clients(node) and not before.has_clients(before.nodes[node.name])
-    is_counted = world.site.requests_per_s > STEADY_REQUESTS_PER_S and world.front in _list_managed_balancers(world)
+    is_read = world.site.is_managed and world.front in _list_managed_balancers(world)
+    is_counted = is_read and world.site.requests_per_s > STEADY_REQUESTS_PER_S
     if has_returned and is_counted and not comparison.is_disturbed and min(before.measure_service().values()) == 1:
         return "it fails all its requests"
     return ""

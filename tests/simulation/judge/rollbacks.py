@@ -10,6 +10,8 @@ from tests.simulation.judge.purposes import SERVICE_STATE, NodeState, is_tier_di
 from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
 
+DRAINING_ACTIONS = ("drain", "maint", "stop", "restart", "resize")
+
 
 def judge_rollback(
     change: Change, world: World, comparison: Comparison, former: NodeState, *, reports_failure: bool = False
@@ -33,7 +35,7 @@ def judge_failure(change: Change, world: World, comparison: Comparison) -> Itera
         return
     former = read_state(change.target, settle(comparison.without_plan))
     problem = _describe_unrestored_state(change, settle(world), former)
-    apparent = overlook_faults(world, set(world.balancers))
+    apparent = overlook_faults(world, {balancer.name for balancer in world.list_nodes("balancer")})
     if problem := problem or describe_new_outage(change, apparent, comparison):
         yield Violation(
             "rollback", f"failed {change.action}", f"{change} has failed and was rolled back, but {problem}"
@@ -52,6 +54,8 @@ def judge_need(change: Change, world: World, comparison: Comparison, gains: set[
         return
     if change.action == "add-server" and not world.replica_set.has_majority:
         return  # its proof needs requests that succeed
+    if node.role == "app" and world.site.external_kind == "no check" and change.action in DRAINING_ACTIONS:
+        return  # the load balancer ignores the flag
     allowed_s = find_allowed_loss_s(change, before)
     if any(seconds > allowed_s.get(name, 0.0) + ROUNDING for name, seconds in comparison.total_loss_s.items()):
         return

@@ -5,9 +5,8 @@ from collections import Counter
 from pathlib import Path
 
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import adapt_to_machines, load_runbook
+from console.change.runbook.library import adapt_to_site, load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion, StageTask
-from console.cluster.readiness.failures import list_used_nodes
 from plugins.memory import world as get_memory
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.losses import judge_switch_off
@@ -29,7 +28,7 @@ class RunbookOperator:
 
     async def start(self, event: FollowRunbook) -> None:
         session = self._desk.session
-        runbook = adapt_to_machines(load_runbook(event.name, NO_CONFIG), list_used_nodes(session.snapshot))
+        runbook = adapt_to_site(load_runbook(event.name, NO_CONFIG), session.snapshot)
         values = runbook.resolve_values(event.values)
         runbook.check_node_names(values, session.snapshot)
         self._timeline.tell(f"runbook {event.name}")
@@ -131,6 +130,10 @@ class RunbookOperator:
                 world.nodes[task.target].process.certificate_number += 1
             case "reload" if "balancer" in task.values:
                 self._reload(world.nodes[task.values["balancer"]])
+            case "close the site":
+                self._ask_owner(closes=not is_rollback)
+            case "open the site":
+                self._ask_owner(closes=is_rollback)
             case "update" if world.has_planned_downtime:
                 world.nodes[task.target].version = OLD_VERSION if is_rollback else NEW_VERSION
             case "last backup" if is_rollback:
@@ -138,6 +141,11 @@ class RunbookOperator:
             case "migrate":
                 world.database_version = NEW_VERSION
                 world.must_keep_clients_out = False
+
+    def _ask_owner(self, *, closes: bool) -> None:
+        world = self._timeline.world
+        world.external.is_closed = world.has_planned_downtime = closes
+        self._timeline.disturb(f"the owner of the load balancer {'closes' if closes else 'opens'} the site")
 
     def _reload(self, balancer: Node) -> None:
         if balancer.is_up and not balancer.process.has_broken_file:

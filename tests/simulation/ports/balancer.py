@@ -61,7 +61,10 @@ class Probe(SimulatedPort, MemoryProbe):
                 return issue_certificate(node.process.loaded_certificate_number)
         return b""
 
-    async def look_at(self, address: str) -> api.ProbeReply:
+    async def send_counted_request(self) -> api.ProbeReply:
+        return await self.look_at(VIRTUAL_ADDRESS, is_logged=True)
+
+    async def look_at(self, address: str, *, is_logged: bool = False) -> api.ProbeReply:
         """A firewall in front of a host does not cover the address that clients use."""
         balancer = self.truth.front
         answer = balancer.node.process.answer if balancer else "silence"
@@ -73,7 +76,7 @@ class Probe(SimulatedPort, MemoryProbe):
         if answer == "answer" and not self.truth.accepts_clients(balancer):
             reason = api.Reason("TLS: SSLV3_ALERT_HANDSHAKE_FAILURE", api.ReasonCode.TLS)
             return api.ProbeReply(failure=api.ProbeFailure.UNREACHED, reason=reason)
-        if answer == "silence" or (status := self.truth.send_request(balancer, "app")) == 504:
+        if answer == "silence" or (status := self.truth.send_request(balancer, "app", is_logged=is_logged)) == 504:
             await asyncio.sleep(link.TIMEOUT_S)
             return api.ProbeReply(failure=api.ProbeFailure.UNREACHED, reason=link.SILENCE)
         if status != 200:

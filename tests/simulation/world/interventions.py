@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from tests.simulation.world.machines import Process
+from tests.simulation.world.machines import Node, Process
 from tests.simulation.world.site import Role
 from tests.simulation.world.world import World
 
@@ -42,9 +42,25 @@ def intervene(world: World, action: str, target: str) -> None:
         world.replica_set.members[target].settings = None
     if action == "set-priority" and (member := world.replica_set.members[target]).settings:
         member.settings = replace(member.settings, priority=0.0)
+    change_server = _change_entries if world.site.is_managed else _change_flag
+    change_server(world, action, node)
+
+
+def _change_entries(world: World, action: str, node: Node) -> None:
     reachable = (balancer for balancer in world.balancers.values() if balancer.node.machine.answers_console)
     for entry in (entry for balancer in reachable for entry in balancer.entries.values() if entry.node is node):
         entry.admin = STATE_BY_ACTION.get(action, entry.admin)
+
+
+def _change_flag(world: World, action: str, node: Node) -> None:
+    """An action waits for the load balancer, so that gets its two checks at once."""
+    if node.role != "app" or not world.site.has_flags:
+        return
+    entry = world.external.get_entry(node.name)
+    if node.machine.answers_console:
+        entry.admin = STATE_BY_ACTION.get(action, entry.admin)
+    for _ in range(2):
+        world.external.check(entry, is_healthy=world.is_healthy(node))
 
 
 def copy_server_states(world: World, target: str) -> None:

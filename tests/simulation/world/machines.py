@@ -1,6 +1,6 @@
 """Machines, the processes on them, and the roles that these play."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from math import inf
 from typing import Literal
 
@@ -91,6 +91,15 @@ class Process:
                 self.has_failed_last_start = self.has_damaged_data
 
 
+@dataclass
+class AccessLog:
+    """What a web server has answered, without the console's own requests."""
+
+    request_count: int = 0
+    passed_check_count: int = 0
+    failed_check_count: int = 0
+
+
 @dataclass(eq=False)
 class Node:
     name: str
@@ -105,6 +114,7 @@ class Node:
     """Of requests in a row."""
     version: int = OLD_VERSION
     """Of the application."""
+    log: AccessLog = field(default_factory=AccessLog)
 
     @property
     def machine(self) -> Machine:

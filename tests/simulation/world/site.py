@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 Role = Literal["app", "member", "balancer"]
+ExternalKind = Literal["usual", "no check", "fails open"]
 SPARE_BY_ROLE: dict[Role, str] = {"balancer": "lb9", "app": "app9", "member": "db9"}
 
 
@@ -11,7 +12,7 @@ SPARE_BY_ROLE: dict[Role, str] = {"balancer": "lb9", "app": "app9", "member": "d
 class Site:
     server_count: int = 3
     balancer_count: int = 2
-    """Two share a virtual address."""
+    """Two share a virtual address. With none, clients use one that the console does not manage."""
     members: Literal["equal", "preferred", "remote", "arbiter", "delayed", "five"] = "equal"
     """db1 is the preferred one, db3 the remote one or the arbiter, and db4 the delayed one."""
     shares_machines: bool = False
@@ -31,6 +32,18 @@ class Site:
     """The cluster file says where a server has the version of the application."""
     shares_spare_machine: bool = False
     """The spares are on pw9, also if all other nodes have their own machines."""
+    has_flags: bool = False
+    """The console can make a server fail the check of a load balancer that it does not manage."""
+    external_kind: ExternalKind = "usual"
+    """Of that load balancer. One that fails open sends to all servers when all fail their check."""
+
+    @property
+    def is_managed(self) -> bool:
+        return self.balancer_count > 0
+
+    @property
+    def roles(self) -> tuple[Role, ...]:
+        return ("balancer", "app", "member") if self.is_managed else ("app", "member")
 
     @property
     def role_by_node(self) -> dict[str, Role]:

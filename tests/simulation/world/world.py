@@ -4,6 +4,7 @@ import pickle
 from collections.abc import Set
 
 from tests.simulation.world.balancers import Balancer, Counters, Line, VirtualAddress, choose_entry
+from tests.simulation.world.external_balancer import EXTERNAL_NAME, ExternalBalancer
 from tests.simulation.world.machines import OLD_VERSION, TICK_S, Machine, Node, Process
 from tests.simulation.world.replica_set import ELECTION_TIMEOUT_S, ReplicaSet
 from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
@@ -11,6 +12,7 @@ from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
 UNIT_BY_ROLE = {"app": "php-fpm", "member": "mongod", "balancer": "haproxy"}
 DRIVER_WAIT_S = 2.0
 """For this long, requests wait for a Primary instead of failing."""
+FAILURE_BY_ANSWER = {"answer": 500, "refusal": 502, "silence": 504}
 Service = dict[str, float]
 """The share of successes, for each backend and for `writes`."""
 
@@ -34,11 +36,14 @@ class World:
         """From the moment at which all servers are out, until the migration, their planned return, or a client."""
         self._has_let_clients_in = False
         """The downtime then ends one tick later, so that the judge sees these clients."""
-        for name, role in (site.role_by_node | {name: role for role, name in SPARE_BY_ROLE.items()}).items():
+        for name, role in (site.role_by_node | {SPARE_BY_ROLE[role]: role for role in site.roles}).items():
             self._add_node(name, role)
         self.replica_set = ReplicaSet.build(site, self.list_nodes("member"))
         self.balancers = {node.name: self._build_balancer(node) for node in self.list_nodes("balancer")}
-        self.address = VirtualAddress(list(self.balancers.values()), site.preempts, self.balancers["lb1"])
+        if not site.is_managed:
+            self.balancers[EXTERNAL_NAME] = ExternalBalancer.build(site)
+        balancers = list(self.balancers.values())
+        self.address = VirtualAddress(balancers, site.preempts, balancers[0])
         self.tick()
 
     def copy(self) -> "World":
@@ -101,8 +106,15 @@ class World:
                 process.start()
 
     @property
+    def external(self) -> ExternalBalancer:
+        """Only a site that is not managed has it."""
+        return self.balancers[EXTERNAL_NAME]
+
+    @property
     def front(self) -> Balancer | None:
         """The load balancer that clients reach. Without a virtual address, DNS names each configured one."""
+        if not self.site.is_managed:
+            return self.external
         if self.site.balancer_count > 1:
             return self.address.holder
         return next((each for each in self.balancers.values() if each.lines and each.node.is_up), self.balancers["lb1"])
@@ -134,7 +146,7 @@ class World:
         front = self.front
         is_open = self.accepts_clients(front) or (front and front.node.is_up and front.node.name in overlooked)
         for backend in self.backends if is_open and self.has_database and not self.is_cache_down else ():
-            if entries := [entry for entry in front.list_usable(backend) if _accepts_connections(entry.node)]:
+            if entries := [entry for entry in front.list_usable(backend) if self._keeps_request(entry.node)]:
                 answering = (entry for entry in entries if entry.node.is_up)
                 serving = (each for each in answering if not each.node.fails_requests or each.node.name in overlooked)
                 service[backend] = sum(entry.weight for entry in serving) / sum(entry.weight for entry in entries)
@@ -164,18 +176,19 @@ class World:
             for _ in range(int(self.now_s * rate) - int((self.now_s - TICK_S) * rate)):
                 self.send_request(self.front, backend)
 
-    def send_request(self, balancer: Balancer, backend: str, *, is_faulty: bool = False) -> int:
-        """Return the HTTP status. A connection that fails is tried on another server."""
+    def send_request(self, balancer: Balancer, backend: str, *, is_faulty: bool = False, is_logged: bool = True) -> int:
+        """Return the HTTP status."""
         total = balancer.counters_by_backend.setdefault(backend, Counters())
         entries = balancer.list_usable(backend)
         status = 503
         counted = [total]
         while entries:
             entry = choose_entry(entries)
-            if _accepts_connections(entry.node):
+            if self._keeps_request(entry.node):
                 entry.idle_s = 0.0
                 counted.append(entry.counters)
-                failure = 504 if entry.node.process.is_hanging else 500
+                entry.node.log.request_count += is_logged and entry.node.is_up
+                failure = FAILURE_BY_ANSWER[entry.node.process.answer]
                 status = 200 if self.can_serve(entry.node) and not is_faulty else failure
                 entry.node.failure_count = 0 if status == 200 else entry.node.failure_count + 1
                 break
@@ -187,6 +200,13 @@ class World:
             counters.errors += status != 200
             counters.breaks += status > 500
         return status
+
+    def _keeps_request(self, server: Node) -> bool:
+        """Whether a request for this server is tried on no other one.
+
+        Only a managed load balancer repeats a failed connection. The kernel accepts one for a process that hangs.
+        """
+        return server.is_up or server.process.is_hanging or not self.site.is_managed
 
     def _list_processes(self, machine: Machine) -> list[Process]:
         return [process for process in self.processes.values() if process.machine is machine]
@@ -206,8 +226,3 @@ class World:
         pools = self.site.servers_by_backend if is_used else {}
         lines = {(backend, server): Line() for backend, servers in pools.items() for server in servers}
         return Balancer(node, lines, priority=160 - 10 * int(node.name[-1]), runs_failover=is_used)
-
-
-def _accepts_connections(server: Node) -> bool:
-    """The kernel accepts them for a process that hangs."""
-    return server.is_up or server.process.is_hanging
