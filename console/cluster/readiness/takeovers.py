@@ -13,7 +13,7 @@ from console.cluster.replication.elections import ELECTION_DURATION_S
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.site_model.entrances import Entrance
-from console.cluster.site_model.readings import State
+from console.cluster.site_model.readings import State, list_untested_servers
 from console.cluster.site_model.site import Service, Site, read_site
 from console.cluster.site_model.worlds import find_best_world, list_worst_worlds
 from console.cluster.snapshot import Snapshot, SuccessState
@@ -135,7 +135,12 @@ def _predict_servers(snapshot: Snapshot, lost: Set[str], services: Sequence[Serv
             yield Takeover(None, f"the other servers of {backend} cannot be read", UNKNOWN)
         else:
             yield Takeover(False, f"no server is left in {backend}", "site down", "add or repair a server elsewhere")
-    if pools and not empty and any(server and server.is_serving for server in map(snapshot.find_app_server, lost)):
+    lost_servers = list(filter(None, map(snapshot.find_app_server, lost)))
+    if empty or not lost_servers:
+        return
+    if untested := [pool.working for pool in pools if pool.working <= list_untested_servers(snapshot)]:
+        yield Takeover(None, f"requests may fail on {join_names(untested[0])}", UNKNOWN)
+    elif pools and any(server.is_serving for server in lost_servers):
         count = min(len(pool.working) for pool in pools)
         servers = f"{pluralize(count, 'server')} {inflect(count, 'stays', 'stay')} in service"
         yield Takeover(True, f"{servers}, and some requests can fail until the loss is noticed")

@@ -126,7 +126,10 @@ def list_untested_servers(snapshot: Snapshot) -> set[str]:
 
     Either their backend fails and they have only just returned to it. Or this console has only just started, has no
     probe, and they have failed far more requests than their peers since their load balancer started.
+    Behind a load balancer that is not managed, nothing is ever counted, so a probe's errors can come from any server.
     """
+    if snapshot.unmanaged_balancer:
+        return {server.name for server in snapshot.app_servers if server.is_serving and _has_probe_errors(snapshot)}
     names = set()
     for (balancer_name, backend), pool in group_by_backend(snapshot).items():
         balancer = snapshot.find_balancer(balancer_name)
@@ -137,6 +140,10 @@ def list_untested_servers(snapshot: Snapshot) -> set[str]:
         if is_new and not snapshot.probes and balancer and has_clients(snapshot, balancer) is not False:
             names |= _find_suspect_servers(pool)
     return names
+
+
+def _has_probe_errors(snapshot: Snapshot) -> bool:
+    return any(probe.failure is ProbeFailure.ERROR for probe in snapshot.probes)
 
 
 def _has_just_returned(entry: PoolMember) -> bool:

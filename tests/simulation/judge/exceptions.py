@@ -113,6 +113,10 @@ HIDDEN_FAULTS = (
         lambda world, node: node.fails_requests and not world.has_clients(node),
     ),
     HiddenFault(
+        "A server fails its requests behind a load balancer that is not managed, and the cluster file has no probe",
+        lambda world, node: node.fails_requests and not (world.site.is_managed or world.site.has_probe),
+    ),
+    HiddenFault(
         "Clients cannot connect to a running load balancer, and the cluster file has no probe",
         lambda world, node: (
             node.role == "balancer" and node.is_up and node.process.has_loaded_harmful_file and not world.site.has_probe
