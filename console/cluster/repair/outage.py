@@ -12,7 +12,7 @@ from collections.abc import Set
 from typing import NamedTuple
 
 from console.cluster.routing.downtime import is_in_downtime
-from console.cluster.site_model.readings import State, World
+from console.cluster.site_model.readings import State, World, list_untested_servers
 from console.cluster.site_model.site import WRITES, Service, Site, read_site
 from console.cluster.site_model.worlds import Doubt, list_doubts, list_server_doubts, list_worlds
 from console.cluster.snapshot import AppServer, Snapshot, SuccessState
@@ -42,7 +42,7 @@ class Outage:
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.site = read_site(snapshot)
-        self._assumed = _assume_working_servers(self.site)
+        self._assumed = {**_assume_failing_servers(snapshot), **_assume_working_servers(self.site)}
         self.lacks = {lack for lack in _list_lacks(self.site.serve(self._assumed)) if _is_credible(lack, self.site)}
 
     def __bool__(self) -> bool:
@@ -74,6 +74,15 @@ class Outage:
         site = self.site
         starting = (Doubt((name,), (each.state, State.WORKS)) for name, each in site.members.items() if each.is_waiting)
         return [*list_doubts(site.members), *starting, *list_doubts(site.balancers), *list_server_doubts(site)]
+
+
+def _assume_failing_servers(snapshot: Snapshot) -> World:
+    """The servers in use, if all requests get errors, the database does not explain that, and nothing is counted."""
+    lacks_database = bool(snapshot.replica_set.members) and not snapshot.replica_set.has_primary
+    do_all_fail = snapshot.availability.requests.result is SuccessState.NO
+    if snapshot.unmanaged_balancer and do_all_fail and not lacks_database:
+        return dict.fromkeys(list_untested_servers(snapshot), State.FAILING)
+    return {}
 
 
 def _assume_working_servers(site: Site) -> World:
