@@ -29,7 +29,11 @@ SITES = [
     Site(server_count=servers, balancer_count=balancers, members=members, admin_servers=admin, **sharing)
     for servers, balancers, members, admin, sharing in product((2, 3), (1, 2), MEMBERS, ADMIN_SERVERS, SHARING)
 ]
-"""Every structure that the generator can choose."""
+"""With UNMANAGED_SITES, every structure that the generator can choose."""
+UNMANAGED_SITES = [
+    Site(server_count=servers, balancer_count=0, members=members, has_flags=has_flags, shares_machines=shares)
+    for servers, members, has_flags, shares in product((2, 3), MEMBERS, (False, True), (False, True))
+]
 LOST_NODES = ("app2", "db2", "lb1")
 
 
@@ -38,9 +42,8 @@ def put_each_machine_into_a_domain(snapshot: Snapshot) -> Snapshot:
         return tuple(replace(part, domain=find_machine(snapshot.nodes, part.name).name) for part in parts)
 
     replica_set = replace(snapshot.replica_set, members=place(snapshot.replica_set.members))
-    return replace(
-        snapshot, balancers=place(snapshot.balancers), app_servers=place(snapshot.app_servers), replica_set=replica_set
-    )
+    balancers = snapshot.balancers if snapshot.unmanaged_balancer else place(snapshot.balancers)
+    return replace(snapshot, balancers=balancers, app_servers=place(snapshot.app_servers), replica_set=replica_set)
 
 
 def list_disagreements(desk: Desk, site: Site) -> Iterator[str]:
@@ -54,7 +57,8 @@ def list_disagreements(desk: Desk, site: Site) -> Iterator[str]:
     if tolerance.machines is not None and bool(tolerance.machines) != all(survival.values()):
         yield f"header: {tolerance.description}, but readiness: {survival}"
     counts = {"app": tolerance.app_servers, "member": tolerance.members, "balancer": tolerance.balancers}
-    for role, count in counts.items():
+    for role in site.roles:
+        count = counts[role]
         names = site.list_nodes(role)
         if not site.shares_machines:
             answers = {rows[name].survives("writes" if role == "member" else "requests") for name in names}
@@ -78,9 +82,7 @@ def list_disagreements_of_stop(desk: Desk, name: str, count: int, survival: dict
         yield f"stop {name}: {impact.summary}, but readiness does not survive it"
 
 
-@pytest.mark.parametrize("number", range(len(SITES)))
-def test_all_views_agree_before_and_after_a_loss(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    site = SITES[number]
+def check_agreement(site: Site, lost: str, monkeypatch: pytest.MonkeyPatch) -> None:
     found: list[list[str]] = []
 
     async def compare_views(desk: Desk, _: int) -> None:
@@ -88,7 +90,16 @@ def test_all_views_agree_before_and_after_a_loss(number: int, monkeypatch: pytes
         found.append(list(list_disagreements(desk, site)))
 
     monkeypatch.setattr(player, "follow_card", compare_views)
-    lost = LOST_NODES[number // len(SHARING) % len(LOST_NODES)]
     events: list[Event] = [FollowCard(), Fault("crash", lost), FollowCard()]
     player.play(Scenario(site, events))
     assert found == [[], []], f"{site}: {found}"
+
+
+@pytest.mark.parametrize("number", range(len(SITES)))
+def test_all_views_agree_before_and_after_a_loss(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    check_agreement(SITES[number], LOST_NODES[number // len(SHARING) % len(LOST_NODES)], monkeypatch)
+
+
+@pytest.mark.parametrize("number", range(len(UNMANAGED_SITES)))
+def test_all_views_agree_behind_an_unmanaged_balancer(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    check_agreement(UNMANAGED_SITES[number], "db2" if number % 3 == 0 else "app2", monkeypatch)
