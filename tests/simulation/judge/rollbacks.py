@@ -54,8 +54,9 @@ def judge_need(change: Change, world: World, comparison: Comparison, gains: set[
         return
     if change.action == "add-server" and not world.replica_set.has_majority:
         return  # its proof needs requests that succeed
-    if node.role == "app" and world.site.external_kind == "no check" and change.action in DRAINING_ACTIONS:
-        return  # the load balancer ignores the flag
+    ignores_flags = not world.site.is_managed and world.site.has_flags and world.site.external_kind == "no check"
+    if ignores_flags and node.role == "app" and change.action in DRAINING_ACTIONS:
+        return  # its drain cannot succeed
     allowed_s = find_allowed_loss_s(change, before)
     if any(seconds > allowed_s.get(name, 0.0) + ROUNDING for name, seconds in comparison.total_loss_s.items()):
         return
