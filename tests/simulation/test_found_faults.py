@@ -1123,6 +1123,15 @@ def test_the_card_lets_no_client_into_a_downtime(balancer_count: int, crashed: l
     assert "clients: app 100%" not in story, story
 
 
+def test_the_card_does_not_end_a_downtime_after_a_drain() -> None:
+    events = [Interrupt(17), FollowRunbook("update-with-downtime"), Interrupt(2), Act("drain", "app1"), FollowCard()]
+    timeline = play(Scenario(Site(), events))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert "run drain app1" in story
+    assert "run ready" not in story, story
+
+
 def test_the_rollback_of_a_decommission_names_a_way_on_that_works() -> None:
     runbook = FollowRunbook("decommission", {"server": "app1", "member": "db3"})
     events = [Interrupt(6), runbook, Recover(rolls_back=True), Wait(6), Recover()]

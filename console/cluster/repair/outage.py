@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Set
 from typing import NamedTuple
 
-from console.cluster.routing.downtime import is_in_downtime
+from console.cluster.routing.downtime import is_closed_to_new_clients
 from console.cluster.site_model.readings import State, World
 from console.cluster.site_model.site import WRITES, Service, Site, read_site
 from console.cluster.site_model.worlds import Doubt, list_doubts, list_server_doubts, list_worlds
@@ -110,7 +110,7 @@ def _is_credible(lack: Lack, site: Site) -> bool:
     snapshot = site.snapshot
     if lack.kind == "writes":
         return snapshot.availability.writes.result is not SuccessState.YES
-    if is_in_downtime(snapshot):
+    if is_closed_to_new_clients(snapshot):
         return False
     if snapshot.availability.requests.result is not SuccessState.YES:
         return True

@@ -30,7 +30,7 @@ from console.cluster.removed_nodes import is_removed_and_off
 from console.cluster.repair.corrections import describe_correction
 from console.cluster.repair.measured_causes import find_outside_cause, find_program_error, find_shortage, lacks_workers
 from console.cluster.repair.suspects import list_suspects
-from console.cluster.routing.downtime import is_in_downtime
+from console.cluster.routing.downtime import is_closed_to_new_clients
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence
 from console.cluster.text import abbreviate_names
@@ -57,7 +57,7 @@ def _would_end_downtime(action: str, target: str, snapshot: Snapshot) -> bool:
     return (
         bool(is_return)
         and not (snapshot.find_member(target) or snapshot.find_balancer(target))
-        and is_in_downtime(snapshot)
+        and is_closed_to_new_clients(snapshot)
     )
 
 

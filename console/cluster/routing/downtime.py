@@ -29,6 +29,12 @@ def is_in_downtime(snapshot: Snapshot) -> bool:
     return all(server.entries or snapshot.find_hold(server.name) for server in snapshot.app_servers)
 
 
+def is_closed_to_new_clients(snapshot: Snapshot) -> bool:
+    """Also true if a drain has let sticky clients into a downtime. Their errors are no reason to let all others in."""
+    has_ready_server = any(Admin.READY in server.admin_states for server in snapshot.app_servers)
+    return is_in_downtime(snapshot) or (bool(list_downtime_holds(snapshot)) and not has_ready_server)
+
+
 def may_be_in_unread_downtime(snapshot: Snapshot) -> bool:
     """All servers are in maintenance, and the holds cannot be read, as during a restore of the database."""
     states = {state for server in snapshot.app_servers for state in server.admin_states}

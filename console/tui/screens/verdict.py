@@ -112,7 +112,7 @@ def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]
 
 
 def _describe_losses(limit: FaultTolerance) -> list[Cell]:
-    """All tiers, and only the weakest one; or the machines, if they have several roles."""
+    """All tiers, those without a condition, and only the weakest one; or the machines, if they have several roles."""
     condition = " (if clients switch)" if limit.must_clients_switch else ""
     if limit.machines is not None:
         text = f"can lose {pluralize(limit.machines, 'machine')}{condition}"
@@ -121,7 +121,8 @@ def _describe_losses(limit: FaultTolerance) -> list[Cell]:
     texts = {tier: pluralize(count, tier) + (condition if tier == "balancer" else "") for tier, count in counts.items()}
     if not limit.are_balancers_known:
         del counts["balancer"]
-    forms = counts, [min(reversed(counts), key=counts.__getitem__)]
+    unconditional = [tier for tier in counts if not (condition and tier == "balancer")]
+    forms = counts, unconditional, [min(reversed(counts), key=counts.__getitem__)]
     return [Cell(f"can lose {', '.join(texts[tier] for tier in form)}", styles.MUTED) for form in forms]
 
 

@@ -36,8 +36,13 @@ def list_services_left_out(change: Change, before: World, *, is_interrupted: boo
     """
     if is_interrupted:
         return _list_dependent_services(change, before)
-    is_excused = "held backend" in change.caveats or _may_lack_servers(change, before) or before.must_keep_clients_out
+    is_excused = "held backend" in change.caveats or _may_lack_servers(change, before) or _is_site_closed(before)
     return set(before.backends if is_excused or _restarts_recovered_server(change, before) else ())
+
+
+def _is_site_closed(world: World) -> bool:
+    """For a planned downtime, also if the last `maint` was interrupted before it had saved its state."""
+    return world.must_keep_clients_out or (world.has_planned_downtime and not world.list_used_servers())
 
 
 def list_confirmed_outages(change: Change, before: World) -> set[str]:
