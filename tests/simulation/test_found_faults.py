@@ -22,6 +22,11 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "a server hangs right after an election, and a drained one works": (
+        Site(server_count=2, requests_per_s=0.0, has_probe=False),
+        [Act("drain", "app2"), Fault("crash", "db1"), Wait(12), Fault("hang", "app1"), FollowCard()],
+        "run ready app2",
+    ),
     "a new member outranks the Primary": (
         Site(members="remote"),
         [Act("set-priority", "db1", {"priority": "0.5"}), Fault("crash", "db2"), Wait(12), Replace("db2")],

@@ -81,7 +81,7 @@ def test_a_safe_plan_that_ends_a_downtime_is_found(monkeypatch: pytest.MonkeyPat
 def test_a_needless_rollback_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     async def roll_back(runner: StepRunner) -> tuple[Outcome, str]:
         last = len(runner._run.plan.steps)
-        return await runner._fail(last, "all servers fail", last=last)
+        return await runner.ender._fail(last, "all servers fail", last=last)
 
     monkeypatch.setattr(StepRunner, "_conclude", roll_back)
     events = [Fault("errors", "app1"), Act("add-secondary", "db9")]

@@ -45,7 +45,7 @@ from console.cluster.findings.writes import QUEUE_CODE
 from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.routing.serving import group_by_backend
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
-from console.cluster.snapshot import Admin, Finding, Health, Severity, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
 from console.values.duration import format_rounded_duration
 
 DOCS_SECTION_TITLE = "Requests"
@@ -273,6 +273,11 @@ def _is_backend_outage(finding: Finding) -> bool:
     return get_layer(finding) is Layer.POOL and finding.severity is Severity.CRITICAL
 
 
+def _passes_checks(server: AppServer) -> bool:
+    """A drained server that does shows that the others fail theirs for another reason than the election."""
+    return server.health is Health.UP and any(entry.check is Health.UP for entry in server.known_pool_entries)
+
+
 def _suggest_waiting(finding: Finding, _: Snapshot) -> NextStep | None:
     return None if finding.severity is Severity.CRITICAL else NextStep(label="wait 10 s", is_final=True)
 
@@ -309,9 +314,9 @@ def detect_failure_since_election(
         f"{primary.name} became Primary {format_rounded_duration((snapshot.at - elected_at).total_seconds())} ago"
     )
     is_new = snapshot.at - max(elected_at, history.started_at or elected_at) <= RECONNECTION_TIME
-    does_any_serve = any(server.is_serving for server in snapshot.app_servers)
+    does_any_work = any(server.is_serving or _passes_checks(server) for server in snapshot.app_servers)
     outages = (symptom for symptom in symptoms if _is_backend_outage(symptom))
-    do_all_fail = any(_counts_failed_requests(outage) or not does_any_serve for outage in outages)
+    do_all_fail = any(_counts_failed_requests(outage) or not does_any_work for outage in outages)
     do_servers_work_elsewhere = any(fault.code == "address-holder-failing" for fault in faults)
     if symptoms and snapshot.at - elected_at <= RECONNECTION_TIME:
         title = "The servers are reconnecting"
