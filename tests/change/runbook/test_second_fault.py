@@ -5,10 +5,12 @@ from pathlib import Path
 
 import pytest
 
+from console.change.repair.advisor import RepairAdvisor
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
 from console.presentation.card import present_card
 from console.session import Session
+from console.system.tasks import TaskOwner
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.memory_session import open_cluster_file
 from tests.change.repair.site import Site
@@ -46,7 +48,9 @@ async def test_the_card_offers_the_stopped_load_balancer_when_the_other_dies(tmp
         site.cut_power(*(patching.NODES_BY_MACHINE["pw2"] if is_shared else ["lb2"]))
         await asyncio.sleep(60)
         assert session.snapshot.availability.requests.is_failing
-        assert present_card(session.snapshot).texts["Now"].startswith("start lb1")
+        async with TaskOwner() as tasks:  # as `check` and the dashboard do, which plan the steps
+            snapshot = await RepairAdvisor(session, tmp_path, tasks).wait_for_repairs(session.snapshot)
+        assert present_card(snapshot).texts["Now"].startswith("start lb1")
         await finish(await start_as_person(session, "start", "lb1"))
         assert site.world.vrrp_election.elect_master_hosts() == ["lb1"]
 

@@ -114,8 +114,10 @@ def _is_ready_for_clients(server: str, world: World) -> bool:
 
 
 def _list_managed_balancers(world: World) -> list[Balancer]:
-    """Those that have clients or can get them, and that the console can reach."""
-    used = (each for each in world.balancers.values() if each is world.front or each.runs_failover)
+    """Those that have clients or can get them, and that the console can reach. It cannot know an unlisted standby."""
+    standbys = [each for each in world.balancers.values() if each.runs_failover]
+    listed = {each.node.name for each in standbys} - world.unlisted_nodes
+    used = (each for each in world.balancers.values() if each is world.front or each.node.name in listed)
     return [balancer for balancer in used if balancer.node.answer_to_console == "answer"]
 
 

@@ -141,5 +141,7 @@ async def update_file(desk: Desk, node: str) -> None:
     await desk.session.refresh(node)
     update = desk.session.draft_file_update(node)
     await desk.session.save_file_update(update)
+    if desk.session.snapshot.find_node(node) is None:
+        desk.timeline.world.unlisted_nodes.add(node)
     desk.timeline.counts["edit of the cluster file"] += 1
     desk.timeline.disturb(f"config update {node}")

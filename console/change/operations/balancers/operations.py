@@ -141,7 +141,9 @@ class StartOrStopFailoverService(Immutable, Operation, tag="ControlFailover"):
         if starts:  # a new process runs its checks again
             routers = tuple(replace(router, effective_priority=None, failing_checks=()) for router in routers)
         state = ServiceState.RUNNING if starts else ServiceState.STOPPED
-        snapshot = _with_host(snapshot, replace(own, state=state, reason="", starts_at_boot=starts, routers=routers))
+        reason = "its priorities are not known yet" if starts and not routers else ""
+        host = replace(own, state=state, reason=reason, starts_at_boot=starts, routers=routers)
+        snapshot = _with_host(snapshot, host)
         for address in own.addresses:
             snapshot = _predict_election(snapshot, address)
         return snapshot
