@@ -24,6 +24,7 @@ from console.values.immutable import Immutable
 MISSED_ANNOUNCEMENTS = 4
 """A standby waits for three announcements of the holder, and for up to one more if its priority is low (RFC 5798)."""
 ACCESS_FIX = "correct the connection string, or the paths to the members"
+MEMBER_FIX = "add or repair a member elsewhere"
 UNKNOWN = "unknown"
 
 
@@ -151,7 +152,11 @@ def _predict_writes(site: Site, lost: Set[str], services: Sequence[Service]) -> 
     if not replica_set.members:
         return
     if replica_set.primary is None or not measure_quorum(replica_set).can_write:
-        yield Takeover(None, "writes are not known to succeed now", UNKNOWN)
+        could_resume = not site.serve({}).stopped_writes
+        if could_resume and all(service.stopped_writes for service in services):
+            yield Takeover(False, "no Primary could be elected", "writes stop", MEMBER_FIX, role="member")
+        else:
+            yield Takeover(None, "writes are not known to succeed now", UNKNOWN)
     elif not lost.isdisjoint(site.members):
         yield replace(_predict_election(site, replica_set.primary.name, lost, services), role="member")
 
@@ -165,7 +170,7 @@ def _predict_election(site: Site, primary: str, lost: Set[str], services: Sequen
             unread = (name for name, each in site.members.items() if each.state is State.UNKNOWN and name not in lost)
             return Takeover(None, f"it depends on {join_names(unread)}, which cannot be read", UNKNOWN)
         votes = describe_votes(snapshot, worst.quorum)
-        return Takeover(False, votes, "writes stop", "add or repair a member elsewhere")
+        return Takeover(False, votes, "writes stop", MEMBER_FIX)
     if faults := describe_cut_off_servers(snapshot, lost):
         return Takeover(False, faults, "requests fail", ACCESS_FIX)
     names = tuple(member.name for member in list_next_primaries(replica_set, lost))
