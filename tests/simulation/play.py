@@ -166,12 +166,19 @@ async def _work_until_reopening(
                 async with open_other_desk() as other:
                     await other.act(event)
                 timeline.disturb("that console closes")
+                _forget_unshared_start(event.target, timeline.world)
             else:
                 await _play_event(desk, event)
         except OperatorError as error:
             timeline.tell(f"refused: {error}")
         desk.judge_losses()
     return Reopen()
+
+
+def _forget_unshared_start(target: str, world: World) -> None:
+    """Without a Primary, nothing tells the other console that this start was tried."""
+    if target in world.nodes and not world.can_share_state:
+        world.nodes[target].process.has_failed_last_start = False
 
 
 async def _play_event(desk: Desk, event: Event) -> None:
