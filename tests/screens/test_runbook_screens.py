@@ -15,6 +15,7 @@ from console.change.runbook.format import StageTable
 from console.change.runbook.operator import DEFAULT_CHOICES, OperatorChoice, RunbookEvent, StageQuestion, StageTask
 from console.change.values.events import Event, EventKind
 from console.change.values.plan import Plan
+from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
 from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
@@ -279,6 +280,11 @@ def marked(action: str, *targets: str) -> Callable[[Clock], Steps]:
     return lambda _: open_it
 
 
+def without_db2() -> Snapshot:
+    snapshot = simulate_member_down(calm(), "db2")
+    return replace(snapshot, fault_tolerance=measure_fault_tolerance(snapshot))
+
+
 SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "list": (calm(), listed("end", "up", "up", "up")),
     "list-mistake": (calm(), listed()),
@@ -296,9 +302,9 @@ SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "asked-moved": (calm(), runs(asked, moved=draining())),
     "unwinding": (draining("app1"), runs(unwinding)),
     "question": (calm(), runs(question)),
-    "patching": (identify_hosts(simulate_member_down(calm(), "db2")), runs(patching)),
+    "patching": (identify_hosts(without_db2()), runs(patching)),
     "paused": (calm(), runs(paused)),
-    "paused-question": (simulate_member_down(calm(), "db2"), then(runs(patching), "p")),
+    "paused-question": (without_db2(), then(runs(patching), "p")),
     "problem": (primary_lost(), runs(problem)),
     "resumed": (draining("app1"), runs(resumed)),
     "finished": (calm(), runs(finished)),
