@@ -22,6 +22,18 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "a new console starts the only load balancer, and knows a drained server only by its hold": (
+        Site(balancer_count=1),
+        [
+            Act("maint", "app1"),
+            Fault("dead machine", "app1"),
+            Fault("crash", "lb1"),
+            Wait(6),
+            Reopen(by_colleague=True),
+            FollowCard(),
+        ],
+        "done: Start lb1",
+    ),
     "a server hangs right after an election, and a drained one works": (
         Site(server_count=2, requests_per_s=0.0, has_probe=False),
         [Act("drain", "app2"), Fault("crash", "db1"), Wait(12), Fault("hang", "app1"), FollowCard()],

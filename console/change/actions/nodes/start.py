@@ -205,7 +205,8 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
         return
     if not roles.is_running and len(snapshot.balancers) > 1:
         yield warn_of_missing_servers(name)
-    if drained := [server.name for server in snapshot.app_servers if server.admin_states - {Admin.READY}]:
+    held = {hold.target for hold in snapshot.holds}  # a console that has never read it knows only these
+    if drained := [s.name for s in snapshot.app_servers if s.name in held or s.admin_states - {Admin.READY}]:
         names = join_names(drained)
         note = f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
         yield Caveat(note, CaveatCode.FORGOTTEN_HOLDS)
