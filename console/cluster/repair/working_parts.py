@@ -14,7 +14,7 @@ def list_working_parts(hosts: tuple[str, ...], evidence: Evidence, snapshot: Sna
     if not nodes or not all(map(snapshot.find_app_server, hosts)) or any(fact.nodes for fact in evidence.facts):
         return
     layers = set(map(get_layer, snapshot.findings))
-    if {balancer.health for balancer in snapshot.balancers} == {Health.UP} and Layer.BALANCER not in layers:
+    if {balancer.health for balancer in snapshot.managed_balancers} == {Health.UP} and Layer.BALANCER not in layers:
         yield "load balancers"
     if snapshot.availability.writes.result is SuccessState.YES and layers.isdisjoint(DATABASE_LAYERS):
         yield "the database"
