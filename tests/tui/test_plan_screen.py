@@ -57,9 +57,9 @@ async def show(pilot: Driver, session: StillSession, snapshot: Snapshot) -> None
 
 @pytest.mark.thorough
 async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeypatch: pytest.MonkeyPatch) -> None:
-    session = StillSession(replace(calm(), replica_set=replace(calm().replica_set, majority=4)))
+    session = StillSession(with_pools(with_pools(calm(), "app1", admin=Admin.MAINT), "app3", admin=Admin.MAINT))
     monkeypatch.setattr(Plan, "blocking_checks", ())
-    async with planned(session, action="step-down", target="") as pilot:
+    async with planned(session, action="drain", target="app2") as pilot:
         assert pilot.read("says-confirm") == f"type {session.cluster}"
         field = pilot.app.screen.query_one(ConfirmInput)
         field.value = session.cluster

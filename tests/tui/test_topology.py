@@ -2,14 +2,15 @@
 
 import pytest
 
-from console.cluster.snapshot import Health, MemberState
+from console.cluster.snapshot import Health
 from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.topology.screen import TopologyScreen
 from console.tui.screens.topology.tables import make_domain_table
 from console.tui.widgets.table import Table
-from tests.cluster.pictures import calm, with_member, with_pools
+from tests.cluster.pictures import calm, with_pools
 from tests.cluster.readiness.sites import with_address
+from tests.cluster.replica_sets import with_lost
 from tests.tui.fakes import StillSession, opened
 
 pytestmark = pytest.mark.virtual_time
@@ -47,7 +48,7 @@ async def test_enter_opens_the_node_or_the_failure_domain_and_a_the_actions_of_a
         await pilot.press("escape", "tab", "tab", "a")
         assert isinstance(pilot.app.screen, TopologyScreen)
         await pilot.press("enter")
-        assert "service and writes continue" in pilot.read("text")
+        assert "clients must switch to lb2, writes continue" in pilot.read("text")
         await pilot.press("escape")
         await pilot.press("escape")
         assert not isinstance(pilot.app.screen, TopologyScreen)
@@ -68,5 +69,5 @@ async def test_what_stands_in_one_domain_stands_at_one_height() -> None:
 def test_the_summary_names_the_domains_that_must_not_be_lost() -> None:
     assert make_domain_table(with_address(calm())).summary.text == "can lose 3 of 3 domains, one at a time"
     assert make_domain_table(calm()).summary.text == "can lose 1 of 3 domains; 2 unknown"
-    degraded = with_member(calm(), "db3", health=Health.DOWN, state=MemberState.UNKNOWN)
+    degraded = with_lost(calm(), "db3")
     assert make_domain_table(degraded).summary.text == "cannot lose rack-a or rack-b"

@@ -21,7 +21,7 @@ def test_the_columns_are_aligned_whatever_the_names(tmp_path: Path) -> None:
     (tmp_path / "wide.toml").write_text("\n".join(['name = "wide"', '[health]\nplugin = "tcp"\nport = 9', *nodes]))
     place = ("--cluster", str(tmp_path / "wide.toml"), "--state-dir", str(tmp_path / "state"))
     terminal = Terminal([sys.executable, "-m", "console", *place])
-    terminal.until(b"refused")
+    terminal.until(b"is in service")
     terminal.read(3)
     screen = pyte.Screen(120, 40)
     pyte.ByteStream(screen).feed(terminal.seen)
