@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tests.simulation.judge.changes import describe_new_outage
 from tests.simulation.judge.claims import Change, Violation
-from tests.simulation.judge.comparison import ROUNDING, Comparison, settle
+from tests.simulation.judge.comparison import ROUNDING, Comparison, list_working, settle
 from tests.simulation.judge.exceptions import find_allowed_loss_s, leaves_out_front, overlook_faults
 from tests.simulation.judge.purposes import SERVICE_STATE, NodeState, is_tier_disturbed, read_state
 from tests.simulation.world.machines import Node
@@ -52,7 +52,8 @@ def judge_need(change: Change, world: World, comparison: Comparison, gains: set[
     faults = (*comparison.faults, *comparison.later_faults)
     if node is None or any(_can_hinder(each, node, world) for f in faults for each in f.list_affected_nodes(world)):
         return
-    if change.action == "add-server" and not world.replica_set.has_majority:
+    has_had_writes = world.replica_set.has_majority and "writes" in list_working(before)
+    if change.action == "add-server" and not has_had_writes:
         return  # its proof needs requests that succeed
     ignores_flags = not world.site.is_managed and world.site.has_flags and world.site.external_kind == "no check"
     if ignores_flags and node.role == "app" and change.action in DRAINING_ACTIONS:
