@@ -71,7 +71,16 @@ def record(release: str, previous: str) -> None:
     record_fields()
     for name, value in files.items():
         text = json.dumps(value, indent=1, sort_keys=True, ensure_ascii=False)
-        (RELEASED / release / f"{name}.json").write_text(text + "\n", "utf-8")
+        write_or_link(RELEASED / release / f"{name}.json", text + "\n", RELEASED / previous / f"{name}.json")
+
+
+def write_or_link(path: Path, text: str, previous: Path) -> None:
+    """Writes the file, or makes it a link to that of the previous release if that has the same text."""
+    path.unlink(missing_ok=True)  # writing through a link would change an earlier release
+    if previous.exists() and previous.read_text("utf-8") == text:
+        path.symlink_to(Path("..", previous.resolve().parent.name, previous.name))
+    else:
+        path.write_text(text, "utf-8")
 
 
 if __name__ == "__main__":
