@@ -8,7 +8,7 @@ import click
 import pytest
 
 from console.cli.root import root
-from tests.screens.approved import SCREENSHOTS, extract_text
+from tests.screens.approved import APPROVED, ROOT, SCREENSHOTS, extract_text
 
 GLOSSARY = Path(__file__).parents[1] / "docs/reference/glossary.md"
 PYTHON_VALUE = r"(?<=[a-z:=] )(None|True|False)\b|\b[A-Z]\w+\(\w+=|<\w+(\.\w+)+|\['"
@@ -69,9 +69,9 @@ def test_the_help_uses_the_words_of_the_glossary() -> None:
 
 def test_the_approved_screens_use_the_words_of_the_glossary() -> None:
     faults = {}
-    for path in sorted(SCREENSHOTS.glob("*/*")):
+    for path in sorted([*SCREENSHOTS.glob("*/*"), *APPROVED.glob("*/*")]):
         if path.suffix in (".txt", ".svg") and path.parent.name not in SCREENS_WITH_FOREIGN_TEXT:
             content = path.read_text("utf-8")
             text = extract_text(content) if path.suffix == ".svg" else content
-            faults |= {fault: str(path.relative_to(SCREENSHOTS)) for fault in find_faults(text)}
+            faults |= {fault: str(path.relative_to(ROOT)) for fault in find_faults(text)}
     assert not faults, "\n".join(f"{path}: {fault}" for fault, path in faults.items())

@@ -1,7 +1,10 @@
-"""Compares screens with the files in `screenshots/`: one size as a picture, the others as text.
+"""Compares screens with their approved files.
 
+A picture that a document shows is in `screenshots/`. All other files are in `tests/screens/approved/`, most as text.
 One console is resized from size to size: that is faster than one for each, and shows that it draws itself anew.
-With PICTURES=DIR a picture of every size is also written to DIR.
+
+With PICTURES=DIR a picture of every size is also written to DIR. VARIANTS="200x50 watchkeeper-light ascii" adds one
+picture for each word: a size, a theme, or `ascii`. Those are only written, not compared.
 """
 
 import os
@@ -11,6 +14,7 @@ import warnings
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from difflib import unified_diff
+from functools import cache
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
@@ -22,10 +26,14 @@ from syrupy.data import SnapshotCollections
 from textual.geometry import Size
 
 from console.tui.app import Console
+from console.tui.terminal.glyphs import ASCII_CHARSET
 from tests.tui.driver import Driver, drive
 
-SCREENSHOTS = Path(__file__).resolve().parents[2] / "screenshots"
+ROOT = Path(__file__).resolve().parents[2]
+SCREENSHOTS = ROOT / "screenshots"
+APPROVED = ROOT / "tests/screens/approved"
 PICTURES = Path(os.environ["PICTURES"]).absolute() if os.environ.get("PICTURES") else None
+VARIANTS = os.environ.get("VARIANTS", "").split()
 
 PICTURE_SIZE = "120x40"
 SIZES = ("60x20", "80x24", PICTURE_SIZE)
@@ -40,6 +48,28 @@ OTHER_SIZES = {
     "too-small": ("20x5",),
 }
 SIZES_BY_SCREEN = {"replay": SIZES[1:], "flow": SIZES[1:], "replace": SIZES[1:]}
+COLOURED_CASES = {
+    *(f"dashboard-{theme}" for theme in OTHER_THEMES),
+    *(f"dashboard-{state}" for state in ("calm", "primary-lost", "draining", "unknown", "failing", "marked")),
+    *(f"flow-{flow}-result" for flow in ("drain", "unreachable", "step-down", "add-secondary", "resize", "runbook")),
+    *(f"plan-{state}" for state in ("safe", "degraded", "refused")),
+    *(f"progress-{state}" for state in ("question", "undone")),
+    *(f"runbook-{state}" for state in ("question", "problem")),
+    "connections",
+    "detail-member",
+    "finder",
+    "findings-evidence",
+    "fleet",
+    "journal-records",
+    "logs",
+    "manual-search",
+    "menu-refused",
+    "readiness-faults",
+    "themes",
+    "timeline",
+    "topology-primary-lost",
+}
+"""These have a picture even if no document shows it: each theme, and a few states of each kind of colouring."""
 SCREEN_NAME = re.compile(r"^(too-small|runbook-list|runbook-reading|\w+)-?")
 """The name of a case is that of its screen, then that of its state."""
 
@@ -53,13 +83,35 @@ CELL_WIDTH = 12.2
 Before = Callable[[Driver], Awaitable[None]]
 
 
-def list_files(name: str) -> dict[str, Path]:
-    """The approved files of a case by size, relative to `screenshots/`."""
-    _, screen, state = SCREEN_NAME.split(name)
+@cache
+def list_shown_pictures() -> set[Path]:
+    """The pictures that the documents show."""
+    documents = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), SCREENSHOTS / "README.md"]
     return {
-        size: Path(screen, f"{state or 'default'}-{size}.{'svg' if size == PICTURE_SIZE else 'txt'}")
-        for size in OTHER_SIZES.get(name, SIZES_BY_SCREEN.get(screen, SIZES))
+        (document.parent / link).resolve()
+        for document in documents
+        for link in re.findall(r"\]\(([\w./-]+\.svg)\)", document.read_text("utf-8"))
     }
+
+
+def list_files(name: str) -> dict[str, Path]:
+    """The approved files of a case by size."""
+    _, screen, _ = SCREEN_NAME.split(name)
+    return {size: _locate_file(name, size) for size in OTHER_SIZES.get(name, SIZES_BY_SCREEN.get(screen, SIZES))}
+
+
+def _locate_file(name: str, size: str) -> Path:
+    picture = _name_picture(name, size)
+    if SCREENSHOTS / picture in list_shown_pictures():
+        return SCREENSHOTS / picture
+    if name in COLOURED_CASES and size == PICTURE_SIZE:
+        return APPROVED / picture
+    return APPROVED / picture.with_suffix(".txt")
+
+
+def _name_picture(name: str, variant: str) -> Path:
+    _, screen, state = SCREEN_NAME.split(name)
+    return Path(screen, f"{state or 'default'}-{variant}.svg")
 
 
 def extract_text(svg: str) -> str:
@@ -119,12 +171,14 @@ class Gallery:
         for size, file in list_files(name).items():
             await _resize(pilot, _parse_size(size))
             differences.append(await self._compare(pilot, file))
+        for variant in VARIANTS:
+            _write((PICTURES or self.folder) / _name_picture(name, variant), await _draw_variant(pilot, variant))
         assert not any(differences), "".join(differences)
 
-    async def _compare(self, pilot: Driver, file: Path) -> str:
+    async def _compare(self, pilot: Driver, path: Path) -> str:
         """How the screen differs from its file; empty as soon as it does not."""
-        path = SCREENSHOTS / file
-        approved = path.read_text("utf-8") if path.exists() else ""
+        file = path.relative_to(path.parents[1])
+        approved = _read(path)
         started_s = changed_s = time.monotonic()
         current = None
         while current != approved and time.monotonic() - started_s < TIMEOUT_S:
@@ -144,6 +198,29 @@ class Gallery:
         expected = extract_text(approved) if approved and file.suffix == ".svg" else approved
         lines = unified_diff(expected.splitlines(), extract_text(svg).splitlines(), "approved", "current", lineterm="")
         return "\n".join([f"{file} is not as approved; see {picture}", *(list(lines) or ["only styles differ"]), ""])
+
+
+async def _draw_variant(pilot: Driver, variant: str) -> str:
+    """A picture of the screen at another size, in another theme, or in ASCII. The console is then as before."""
+    app = pilot.app
+    size, theme, charset = app.size, app.theme, app.charset
+    if variant == "ascii":
+        app.charset = ASCII_CHARSET
+    elif variant[0].isdigit():
+        await _resize(pilot, _parse_size(variant))
+    else:
+        app.theme = variant
+    app.refresh_css(animate=False)
+    await pilot.pause(SETTLE_S)
+    svg = normalize_svg(app.export_screenshot(simplify=True))
+    app.theme, app.charset = theme, charset
+    app.refresh_css(animate=False)
+    await _resize(pilot, size)
+    return str(svg)
+
+
+def _read(path: Path) -> str:
+    return path.read_text("utf-8") if path.exists() else ""
 
 
 def _write(path: Path, text: str) -> None:

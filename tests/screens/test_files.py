@@ -1,4 +1,8 @@
-"""`screenshots/` holds exactly the files that the tests compare, the animation, and its own README."""
+"""The approved files are exactly those that the tests compare, and `screenshots/` has those that the documents show."""
+
+from pathlib import Path
+
+import pytest
 
 from tests.documents import ANIMATION
 from tests.screens import (
@@ -32,7 +36,7 @@ from tests.screens import (
     test_topology_screens,
     test_unmanaged_screens,
 )
-from tests.screens.approved import SCREENSHOTS, list_files
+from tests.screens.approved import APPROVED, COLOURED_CASES, SCREENSHOTS, list_files, list_shown_pictures
 
 CASES = (
     *test_balancer_screens.SCREENS,
@@ -69,8 +73,24 @@ CASES = (
 )
 
 
-def test_every_file_belongs_to_exactly_one_case() -> None:
-    compared = [SCREENSHOTS / file for name in CASES for file in list_files(name).values()]
+def list_compared_files() -> list[Path]:
+    return [file for name in CASES for file in list_files(name).values()]
+
+
+def test_every_file_belongs_to_exactly_one_case(request: pytest.FixtureRequest) -> None:
+    """`make snapshots` deletes the files that belong to none."""
+    compared = list_compared_files()
     assert len(compared) == len(set(compared))
-    files = {path for path in SCREENSHOTS.rglob("*") if path.is_file()}
-    assert files - set(compared) == {ANIMATION, SCREENSHOTS / "README.md"}
+    files = {path for folder in (SCREENSHOTS, APPROVED) for path in folder.rglob("*") if path.is_file()}
+    unused = files - {*compared, ANIMATION, SCREENSHOTS / "README.md"}
+    while unused and request.config.getoption("update_snapshots"):
+        unused.pop().unlink()
+    assert not unused
+
+
+def test_every_picture_of_the_documents_is_compared() -> None:
+    assert list_shown_pictures() - set(list_compared_files()) == {ANIMATION}
+
+
+def test_every_coloured_case_exists() -> None:
+    assert COLOURED_CASES - set(CASES) == set()

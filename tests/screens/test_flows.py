@@ -12,7 +12,7 @@ from console.session import Session
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets.table import Table
 from plugins.memory import cluster_file, world
-from tests.screens.approved import PICTURE_SIZE, SCREENSHOTS, Gallery, list_files, make_extension
+from tests.screens.approved import PICTURE_SIZE, Gallery, list_files, make_extension
 from tests.tui.driver import Driver, make_console
 from tests.tui.shortcuts import skip_unused_work
 
@@ -74,7 +74,7 @@ def test_plan_and_result_are_as_approved(
     # The number of samples, and the states that a table has seen on the way, depend on the speed of the machine.
     monkeypatch.setattr(SnapshotFeed, "chart_samples", property(lambda feed: (feed.session.take_sample(),)))
     monkeypatch.setattr(Table, "_highlight_changes", lambda *_: None)
-    result = SCREENSHOTS / list_files(f"flow-{name}-result")[PICTURE_SIZE]
+    result = list_files(f"flow-{name}-result")[PICTURE_SIZE]
     monkeypatch.setattr("pytest_textual_snapshot.SVGImageExtension", make_extension(result))
     snap_compare = request.getfixturevalue("snap_compare")  # after the patch, which says where the picture is
     file = ClusterFile.decode(cluster_file(CLUSTER), Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
