@@ -48,9 +48,10 @@ def describe_counts(readiness: Readiness) -> str:
 def summarize_failure(row: ReadinessRow) -> Status:
     """What clients would get; of several pauses, the longest. It is green only if all tests of the row were made."""
     takeover, *others = row.failure_tests
-    if not row.prediction.is_survived:
-        return Status(_describe_effect(row), LEVEL_BY_RESULT[takeover.result])
     longest = max(row.pauses, key=lambda pause: pause.duration_s, default=None)
+    if not row.prediction.is_survived:
+        pause = f"; {_describe_length(longest)}" if longest else ""
+        return Status(_describe_effect(row) + pause, LEVEL_BY_RESULT[takeover.result])
     if failed := [test for test in others if test.result is Result.FAILED]:
         return Status(f"no outage; {pluralize(len(failed), 'test')} failed", StatusLevel.WARNING)
     is_tested = all(test.result is not Result.NOT_CHECKED for test in others)
@@ -78,10 +79,16 @@ def summarize_reboot(row: ReadinessRow) -> Status:
 def present_tests(row: ReadinessRow) -> list[Section]:
     """Every test of a machine or failure domain."""
     name = row.prediction.name
-    clients = "; ".join(map(_describe_pause, row.pauses)) or _describe_effect(row)
-    failure = [Row("clients", clients), *present_drills(row), *(present_test(test, name) for test in row.failure_tests)]
+    clients = Row("clients", describe_clients(row))
+    failure = [clients, *present_drills(row), *(present_test(test, name) for test in row.failure_tests)]
     reboot = [present_test(test, name) for test in row.reboot_tests]
     return [Section(title, rows) for title, rows in ((FAILURE_TITLE, failure), (REBOOT_TITLE, reboot)) if rows]
+
+
+def describe_clients(row: ReadinessRow) -> str:
+    """What clients would get, with every pause and the source of its length."""
+    effects = [] if row.pauses and row.prediction.is_survived else [_describe_effect(row)]
+    return "; ".join([*effects, *map(_describe_pause, row.pauses)])
 
 
 def present_drills(row: ReadinessRow) -> list[Row]:
@@ -195,7 +202,11 @@ def _describe_effect(row: ReadinessRow) -> str:
 
 def _describe_pause(pause: Pause) -> str:
     source = f"measured {format_date(pause.measured_at)}" if pause.measured_at else "expected"
-    return f"{pause.service} pause {format_rounded_duration(max(1, round(pause.duration_s)))} ({source})"
+    return f"{_describe_length(pause)} ({source})"
+
+
+def _describe_length(pause: Pause) -> str:
+    return f"{pause.service} pause {format_rounded_duration(max(1, round(pause.duration_s)))}"
 
 
 def _name_tests(tests: Sequence[ReadinessTest]) -> str:

@@ -20,6 +20,7 @@ from console.cluster.readiness.takeovers import UNKNOWN, Takeover, predict_takeo
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine, list_machines, list_shared_machines
 from console.cluster.text import join_names
+from console.values.identity_cache import cache_by_identity
 from console.values.immutable import Immutable
 
 
@@ -94,21 +95,23 @@ def _describe_unidentified_machine(snapshot: Snapshot, lost: Set[str]) -> str:
         return f"{join_names(unreached - lost)} may be on the same machine"
     if not list_shared_machines(snapshot.nodes):
         return ""
-    unidentified = unreached.union(_list_unlisted_nodes(snapshot))
+    unidentified = {*unreached, *_list_unlisted_nodes(snapshot)}
     if len(lost) == 1 and lost <= unidentified:
         return "its machine is not identified, and may have further roles"
     others = _find_unplaced_working_nodes(snapshot, unidentified - lost)
     return f"{join_names(others)} may be on the same machine" if others else ""
 
 
-def _list_unlisted_nodes(snapshot: Snapshot) -> list[str]:
+@cache_by_identity
+def _list_unlisted_nodes(snapshot: Snapshot) -> Sequence[str]:
     """Those that a load balancer or the replica set has, but the cluster file does not."""
     listed = {node.name for node in snapshot.nodes}
     tiers = snapshot.managed_balancers, snapshot.replica_set.members, [s for s in snapshot.app_servers if s.entries]
     return list(dict.fromkeys(part.name for tier in tiers for part in tier if part.name not in listed))
 
 
-def _find_unreached_nodes(snapshot: Snapshot) -> set[str]:
+@cache_by_identity
+def _find_unreached_nodes(snapshot: Snapshot) -> Set[str]:
     return {node.name for node in list_used_nodes(snapshot) if node.has_never_answered}
 
 

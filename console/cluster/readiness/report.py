@@ -105,7 +105,7 @@ def _make_row(
     snapshot: Snapshot, prediction: FailurePrediction, measured: Sequence[Pause], drills: Sequence[Drill]
 ) -> ReadinessRow:
     takeover_test = make_takeover_test(snapshot, prediction)
-    pauses = (_find_pause(prediction, each, measured) for each in prediction.deciding if each.paused_service)
+    pauses = (_find_pause(prediction, each, measured) for each in _list_pausing_takeovers(prediction))
     nodes = prediction.nodes if prediction.kind == "machine" else ()
     return ReadinessRow(
         prediction=prediction,
@@ -114,6 +114,12 @@ def _make_row(
         failure_tests=(takeover_test, *(test for node in nodes for test in list_takeover_tests(snapshot, node))),
         reboot_tests=tuple(test for node in nodes for test in list_reboot_tests(snapshot, node)),
     )
+
+
+def _list_pausing_takeovers(prediction: FailurePrediction) -> list[Takeover]:
+    """Clients that must switch to another load balancer also wait for an election. In an outage, no pause matters."""
+    has_successors = all(each.succeeds or each.successors for each in prediction.deciding)
+    return [each for each in prediction.takeovers if each.paused_service and has_successors]
 
 
 def _find_pause(prediction: FailurePrediction, takeover: Takeover, measured: Sequence[Pause]) -> Pause:

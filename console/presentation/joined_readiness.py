@@ -1,0 +1,72 @@
+"""The rows of readiness with equal rows joined, so that a healthy site of any size has only a few."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from console.cluster.readiness.report import Readiness, ReadinessRow
+from console.presentation.readiness import summarize_failure, summarize_reboot
+from console.presentation.rows import Status, StatusLevel
+
+FAULT_LEVELS = (StatusLevel.FAILED, StatusLevel.WARNING, StatusLevel.OFF)
+"""The worst first; the last one is that of an accepted risk."""
+DEFAULT_NAMES_LENGTH = 30
+
+
+class JoinedRow(NamedTuple):
+    """Machines with the same two answers, then the failure domains whose loss is no worse than theirs."""
+
+    rows: Sequence[ReadinessRow]
+    failure: Status
+    reboot: Status
+    """Without a label if it has only failure domains."""
+
+    @property
+    def names(self) -> list[str]:
+        return [row.prediction.name for row in self.rows]
+
+    @property
+    def has_fault(self) -> bool:
+        return self.failure.severity in FAULT_LEVELS or self.reboot.severity in FAULT_LEVELS
+
+    def format_names(self, max_length: int = DEFAULT_NAMES_LENGTH) -> str:
+        """`app1, app2, rack-c`, or the names that fit and the number of the others: `app1, app2 +998`."""
+        names = self.names
+        for count in range(min(len(names), max_length), 0, -1):
+            others = f" +{len(names) - count}" if count < len(names) else ""
+            if len(text := ", ".join(names[:count]) + others) <= max_length:
+                return text
+        return f"{names[0]} +{len(names) - 1}" if len(names) > 1 else names[0]
+
+
+def join_equal_rows(readiness: Readiness) -> list[JoinedRow]:
+    """The worst first. Each machine and failure domain is in exactly one of them.
+
+    Machines are joined only within a tier, because the same answer has other reasons in another one.
+    """
+    groups: dict[object, list[ReadinessRow]] = {}
+    for row in readiness.rows:
+        if row.prediction.kind == "machine":
+            roles = frozenset(takeover.role for takeover in row.prediction.takeovers)
+            groups.setdefault((summarize_failure(row), summarize_reboot(row), roles), []).append(row)
+    key_by_node = {
+        node: key
+        for key, rows in groups.items()
+        if summarize_reboot(rows[0]).severity not in FAULT_LEVELS  # it would seem to be a fault of the whole domain
+        for row in rows
+        for node in row.prediction.nodes
+    }
+    for row in readiness.rows:
+        if row.prediction.kind == "domain":
+            failure = summarize_failure(row)
+            own_keys = (key_by_node[node] for node in row.prediction.nodes if node in key_by_node)
+            key = next((key for key in own_keys if summarize_failure(groups[key][0]) == failure), failure)
+            groups.setdefault(key, []).append(row)
+    joined = (JoinedRow(rows, summarize_failure(rows[0]), summarize_reboot(rows[0])) for rows in groups.values())
+    return sorted(joined, key=_rank)
+
+
+def _rank(joined: JoinedRow) -> tuple[bool, ...]:
+    """Faults, then unknown losses, then pauses. A reboot that was not tested moves no row."""
+    levels = (joined.failure.severity, joined.reboot.severity)
+    is_known = joined.failure.severity is not StatusLevel.UNKNOWN
+    return *(level not in levels for level in FAULT_LEVELS), is_known, not joined.rows[0].pauses
