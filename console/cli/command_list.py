@@ -1,19 +1,24 @@
 """The commands. Their modules are loaded when they are used."""
 
 COMMAND_MODULES_BY_TASK = {
-    "Try it and set it up": {"demo": "lab", "lab": "lab", "init": "init", "config": "config", "hosts": "hosts"},
-    "See the cluster now": {
+    "Main commands": {
         "status": "status",
-        "check": "status",
+        "plan": "change",
+        "run": "change",
+        "runbook": "runbook",
+        "timeline": "timeline",
         "readiness": "readiness",
+    },
+    "Try it and set it up": {"demo": "lab", "lab": "lab", "init": "init", "config": "config", "hosts": "hosts"},
+    "See more of the cluster": {
+        "check": "status",
         "events": "status",
         "topology": "topology",
         "advise": "advise",
         "fleet": "fleet",
     },
-    "Look into the nodes": {"logs": "logs", "operations": "operations", "raw": "logs"},
-    "Change the cluster": {"plan": "change", "run": "change", "runbook": "runbook", "replace": "replace"},
-    "Find out what happened": {"timeline": "timeline", "report": "report", "replay": "replay", "journal": "journal"},
+    "Work on the nodes": {"logs": "logs", "operations": "operations", "raw": "logs", "replace": "replace"},
+    "Find out what happened": {"report": "report", "replay": "replay", "journal": "journal"},
     "Run it as a service": {"record": "record", "serve": "serve"},
     "About this installation": {
         "help": "manual",

@@ -11,7 +11,7 @@ import click
 
 import console
 from console.cli.command_list import COMMAND_MODULES, COMMAND_MODULES_BY_TASK
-from console.cli.common.help import CommandGroup
+from console.cli.common.help import CommandGroup, name_command
 from console.cli.common.settings import Settings, UsageError, can_show_tui, get_settings, with_common_options
 from console.cluster.text import format_name_suggestion
 from console.config.clusterfile import ClusterFile, ClusterFileError
@@ -39,6 +39,17 @@ class LazyGroup(CommandGroup):
             return None
         command: click.Command = getattr(import_module(f"console.cli.commands.{COMMAND_MODULES[name]}"), name)
         return command
+
+    def invoke(self, context: click.Context) -> Any:
+        """Raises UsageError with the right order if one of its own options follows the command."""
+        try:
+            return super().invoke(context)
+        except click.NoSuchOption as error:
+            option = next((option for option in self.params if error.option_name in option.opts), None)
+            if option is None or error.ctx is None:
+                raise
+            words = " ".join(filter(None, (error.option_name, option.metavar, name_command(error.ctx))))
+            raise UsageError(f"{error.option_name} belongs before the command: `watchkeeper {words}`") from None
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
         """The command. Raises UsageError with the nearest one; actions are commands of `run`."""

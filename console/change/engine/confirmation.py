@@ -80,7 +80,7 @@ def check_recovery_confirmation(run: Run, lock: ClusterLock, judgement: Judgemen
 
 
 def _ask_for_name(risk: str, plan: Plan) -> RunRefused:
-    return RunRefused(f"{risk}. Type {plan.text_to_type} to confirm (`{plan.cli_confirm_option}`)")
+    return RunRefused(f"{risk}. Type {plan.text_to_type} to confirm (`{plan.cli_confirm_option}`){plan.warning_advice}")
 
 
 def describe_unconfirmed_risk(run: Run, current: Plan) -> str:

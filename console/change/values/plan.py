@@ -20,7 +20,7 @@ from console.cluster.fault_tolerance.impact import UNGRADED, Impact, Risk, RiskK
 from console.cluster.snapshot import Admin, Health
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.preparation import Preparation
-from console.cluster.text import format_name_suggestion, join_names
+from console.cluster.text import format_name_suggestion, inflect, join_names
 from console.config.editing import NewNode
 from console.system.error import OperatorError
 from console.values.identity_cache import cache_by_identity
@@ -322,6 +322,12 @@ class Plan(Immutable, kw_only=True):
         if self.unread_checks and self.impact.grade is SafetyGrade.SAFE:
             return f"was made without reading the {join_names(check.name for check in self.unread_checks)}"
         return f"is {self.impact.grade}: {self.impact.summary}"
+
+    @property
+    def warning_advice(self) -> str:
+        """A further sentence for a refusal, with the fixes of the warnings; empty if they have none."""
+        fixes = dict.fromkeys(check.fix for check in self.checks if check.result == "warning" and check.fix)
+        return f". To avoid the {inflect(len(fixes), 'warning', 'warnings')}: {'; '.join(fixes)}" if fixes else ""
 
     @property
     def cli_confirm_option(self) -> str:

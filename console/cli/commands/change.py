@@ -26,7 +26,7 @@ from console.change.values.plan import Plan, describe_blocking_checks
 from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
-from console.cli.common.help import CommandGroup
+from console.cli.common.help import Command, CommandGroup
 from console.cli.common.password_prompt import ask_for_passwords, confirm_new_host
 from console.cli.common.settings import (
     JSON_LINES_OPTION,
@@ -163,7 +163,7 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
             )
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
         options = plan.cli_confirm_option if reason.strip() else f"{plan.cli_confirm_option} and --reason TEXT"
-        raise UsageError(f"Not confirmed: give {options}. This plan {plan.risk_description}")
+        raise UsageError(f"Not confirmed: give {options}. This plan {plan.risk_description}{plan.warning_advice}")
     return Confirmation(require_reason(reason), confirm, is_script=not sys.stdin.isatty())
 
 
@@ -316,7 +316,7 @@ def _make_command(action: Action, body: Callable[..., None], options: list[Any])
         description += "\n\nTARGET is a spare node, or a host that is not in the cluster file: [NAME=]HOST[:PORT]."
     for option in reversed((*arguments, *options, with_common_options)):  # in the order of decorators
         body = option(body)
-    return click.command(action.name, help=description)(body)
+    return click.command(action.name, cls=Command, help=description)(body)
 
 
 def _format_help(parameter: Parameter) -> str:

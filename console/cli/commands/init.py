@@ -9,6 +9,7 @@ import click
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo
+from console.cli.common.help import Command
 from console.cli.common.settings import UsageError, can_show_tui, get_settings, with_common_options
 from console.cli.output.connections import print_connection_test
 from console.cli.setup.certificates import read_ca_file
@@ -27,7 +28,7 @@ SOURCE_METAVAR = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 PLUGIN_BY_HEALTH_PATH = {"/api/v1/app/health-check": "passwork"}
 
 
-@click.command()
+@click.command(cls=Command)
 @click.argument("hosts", nargs=-1, metavar="[HOST]...")
 @click.option("--name", metavar="NAME", help="Name of the cluster.")
 @click.option(

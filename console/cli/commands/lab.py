@@ -142,7 +142,17 @@ def _run_console_with_tour(file: ClusterFile, owns_lab: bool) -> int:
     for verb, fault in faults.items():
         fault.__doc__ = FAULTS[verb].description
     tour = Tour(faults, ends_lab=owns_lab)
-    return run_console(file, state_dir, read_only=False, theme=None, config_dir=get_settings().config_dir, tour=tour)
+    options = click.get_current_context().find_root().params
+    return run_console(
+        file,
+        state_dir,
+        read_only=get_settings().read_only,
+        theme=options["theme"],
+        mouse=not options["no_mouse"],
+        ascii_only=options["ascii_only"],
+        config_dir=get_settings().config_dir,
+        tour=tour,
+    )
 
 
 async def _wait_until_ready(file: ClusterFile) -> Snapshot:

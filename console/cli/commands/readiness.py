@@ -9,6 +9,7 @@ from console.change.drills.results import DrillHistory
 from console.cli.commands.status import READ_TIMEOUT_S, has_critical_fault, open_monitor
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import Command
 from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cli.output import tables
 from console.cluster.findings.accepted_risks import UNKNOWN_SUBJECT_CODE
@@ -38,7 +39,7 @@ from console.system.waiting import wait_until
 from console.values.times import format_time
 
 
-@click.command()
+@click.command(cls=Command)
 @JSON_OPTION
 @with_common_options
 def readiness(as_json: bool) -> None:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import Command
 from console.cli.common.password_prompt import ask_for_passwords
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
 from console.cli.output.tables import print_findings, print_service_status, print_snapshot
@@ -65,7 +66,7 @@ def print_status(file: ClusterFile, as_json: bool = False) -> None:
         print_snapshot(snapshot)
 
 
-@click.command()
+@click.command(cls=Command)
 @JSON_OPTION
 @click.option("--watch", is_flag=True, help="Print again at each change, until Ctrl-C.")
 @with_common_options

@@ -13,6 +13,7 @@ from console.change.reports.timeline_document import render_markdown
 from console.cli.commands.status import open_monitor
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.help import Command
 from console.cli.common.settings import DurationRange, get_settings, with_common_options
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
@@ -35,7 +36,7 @@ from console.system.error import OperatorError
 from console.values.times import format_time
 
 
-@click.command()
+@click.command(cls=Command)
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON object per incident, newest first.")
 @click.option("--markdown", "as_markdown", is_flag=True, help="Print a Markdown document.")
 @click.option("--events", "with_events", is_flag=True, help="Also print every single event of an incident.")

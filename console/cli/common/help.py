@@ -2,12 +2,27 @@
 
 import click
 
+from console.cli.examples import EXAMPLES_BY_COMMAND
+
 MAX_SUMMARY_LENGTH = 1000
 """Longer than any summary, so that click does not shorten one."""
 
 
-class CommandGroup(click.Group):
+class Command(click.Command):
+    """Its help ends with its examples, where they stay on the screen after a long list of options."""
+
+    def format_epilog(self, context: click.Context, formatter: click.HelpFormatter) -> None:
+        if examples := EXAMPLES_BY_COMMAND.get(name_command(context)):
+            with formatter.section("Examples"):
+                for purpose, arguments in examples.items():
+                    formatter.write_text(f"{purpose}:")
+                    formatter.write(f"    watchkeeper {arguments}\n")  # not wrapped, so that it can be copied
+
+
+class CommandGroup(Command, click.Group):
     """Lists its commands with their whole first sentence."""
+
+    command_class = Command
 
     def list_sections(self, context: click.Context) -> dict[str, list[str]]:
         """The names of the commands, by the heading of their section."""
@@ -33,3 +48,8 @@ class NumberRange(click.IntRange):
 
     def _describe_range(self) -> str:
         return f"from {self.min}" if self.max is None else f"from {self.min} to {self.max}"
+
+
+def name_command(context: click.Context) -> str:
+    """`run drain`; empty for the top-level command."""
+    return f"{name_command(context.parent)} {context.info_name}".strip() if context.parent else ""

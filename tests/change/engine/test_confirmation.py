@@ -72,7 +72,8 @@ async def test_a_person_is_asked_only_for_the_name_if_the_plan_has_not_changed(t
     async with memory_session(tmp_path) as (session, world):
         plan = session.make_plan("add-secondary", "db4")
         end = await describe_end(session.start(plan, Confirmation("a test", interactive=True)))
-        assert end.endswith("Type db4 to confirm (`--confirm db4`)")
+        assert "Type db4 to confirm (`--confirm db4`). To avoid the warning: use --votes 0" in end
+        assert end.startswith("refused: this plan is degraded")
         assert world.command_log == []
 
 
