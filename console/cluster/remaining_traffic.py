@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from console.cluster.snapshot import Admin, AppServer, Health, Hold, PoolMember, Snapshot
-from console.cluster.snapshot.bypass import Bypass
+from console.cluster.snapshot.bypass import RECENT_REQUEST_S, Bypass
 from console.cluster.text import join_names
 
 STATE_LABELS = {Admin.READY: "ready", Admin.DRAIN: "draining", Admin.MAINT: "in maintenance"}
@@ -89,8 +89,8 @@ def describe_remaining_requests(server: AppServer) -> str:
             fixes += f" `maint {name}` moves the sticky clients."
         return f"{name} {verb} requests {sticky}through {join_routes(bypasses)}. {fixes}"
     if is_sticky:
-        fact = f"{name} still serves its sticky clients" if seen else f"Sticky clients can still reach {name}"
-        return f"{fact}. `maint {name}` moves them."
+        counted = f", and did so in the last {RECENT_REQUEST_S:g} s" if seen else ""
+        return f"Sticky clients can still reach {name}{counted}. `maint {name}` moves them."
     if not seen:
         return ""
     backends = join_names(f"{entry.backend} on {entry.balancer}" for entry in seen)

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.findings.finding import NextStep, is_tip
 from console.cluster.findings.steps import suggest_action
 from console.cluster.findings.titles import make_explanation, make_title
@@ -38,7 +39,9 @@ PHRASE_BY_ACTION = {
     "add-secondary": "add {} to the replica set",
 }
 """For the actions whose name does not say what they do."""
-LEVEL_BY_GRADE = {"safe": StatusLevel.OK, "warning": StatusLevel.WARNING, "degraded": StatusLevel.WARNING}
+CAUTION = Status(SafetyGrade.DEGRADED.word, StatusLevel.WARNING)
+STATUS_BY_GRADE = {"safe": Status(SafetyGrade.SAFE.word, StatusLevel.OK), "warning": CAUTION, "degraded": CAUTION}
+"""By the stored grade of a repair."""
 
 
 class Card(NamedTuple):
@@ -100,11 +103,12 @@ def present_card(snapshot: Snapshot) -> Card | None:
     )
 
 
-def present_repair(step: NextStep) -> list[Row]:
-    """What planning has found besides the step itself."""
+def present_repair(step: NextStep, *, is_for_people: bool = True) -> list[Row]:
+    """What planning has found besides the step itself. Scripts get the stored name of the grade."""
     if (repair := step.repair) is None:
         return []
-    rows = Row("grade", repair.grade), Row("obstacle", repair.obstacle), Row("then", repair.outlook)
+    grade = _name_grade(repair.grade).label if is_for_people else repair.grade
+    rows = Row("grade", grade), Row("obstacle", repair.obstacle), Row("then", repair.outlook)
     return [row for row in rows if row.value]
 
 
@@ -191,7 +195,12 @@ def _describe_working_parts(step: NextStep, evidence: Evidence | None, snapshot:
 def _present_grade(step: NextStep) -> Status:
     if step.repair is None or step.repair.instruction:
         return Status()
-    return Status(step.repair.grade.upper() or "checking…", LEVEL_BY_GRADE.get(step.repair.grade, StatusLevel.OFF))
+    status = _name_grade(step.repair.grade)
+    return status._replace(label=status.label.upper() or "checking…")
+
+
+def _name_grade(grade: str) -> Status:
+    return STATUS_BY_GRADE.get(grade, Status(grade, StatusLevel.OFF))
 
 
 def _summarize_fault(finding: Finding, snapshot: Snapshot, shown: NextStep) -> str:

@@ -16,38 +16,34 @@ SEVERITY_BY_SAFETY_GRADE = {
 }
 
 
-def present_impact(impact: Impact, *, has_warnings: bool) -> Row:
+def present_impact(impact: Impact, *, has_warnings: bool, is_for_people: bool = True) -> Row:
     """The grade and its reason; with a failed check it is never called safe."""
     if has_warnings and impact.grade is SafetyGrade.SAFE:
-        return Row("impact", impact.summary, Status("warning", StatusLevel.WARNING))
-    return Row("impact", impact.summary, Status(str(impact.grade), SEVERITY_BY_SAFETY_GRADE[impact.grade]))
+        return Row("impact", impact.summary, _present_warning(is_for_people=is_for_people))
+    label = impact.grade.word if is_for_people else impact.grade.value
+    return Row("impact", impact.summary, Status(label, SEVERITY_BY_SAFETY_GRADE[impact.grade]))
 
 
-def present_result(plan: Plan) -> Row:
-    """Refused, no change needed, or the impact."""
+def present_result(plan: Plan, *, is_for_people: bool = False) -> Row:
+    """Refused, no change needed, or the impact; by default with the names that scripts read."""
     if plan.blocking_checks:
         return Row("result", plan.blocking_checks[0].describe(), Status("refused", StatusLevel.FAILED))
     if not plan.steps:
         reason = f"{plan.target or 'the cluster'} is already in the requested state"
         if plan.unreachable_balancers:
             reason += f", but its state on {join_names(plan.unreachable_balancers)} is unknown"
-            return Row("result", reason, Status("warning", StatusLevel.WARNING))
+            return Row("result", reason, _present_warning(is_for_people=is_for_people))
         return Row("result", reason, Status("no change needed", StatusLevel.OK))
-    return present_impact(plan.impact, has_warnings=plan.is_safe_with_warnings)
+    return present_impact(plan.impact, has_warnings=plan.is_safe_with_warnings, is_for_people=is_for_people)
 
 
 def present_verdict(plan: Plan) -> Row:
-    """The result for people, to whom "degraded" means that the cluster has less in service.
+    """The result for people. They read three grades on all screens: safe, caution and unsafe."""
+    return present_result(plan, is_for_people=True)
 
-    The grade of that name also covers other reasons to type a name, such as an even number of voters.
-    """
-    result = present_result(plan)
-    before = plan.impact.before
-    after = plan.impact.after
-    has_less = after.servers_up < before.servers_up or after.votes_up < before.votes_up
-    if result.status.label == SafetyGrade.DEGRADED and not (has_less or plan.effect.stops_service):
-        return result._replace(status=Status("caution", StatusLevel.WARNING))
-    return result
+
+def _present_warning(*, is_for_people: bool) -> Status:
+    return Status(SafetyGrade.DEGRADED.word if is_for_people else "warning", StatusLevel.WARNING)
 
 
 def describe_risk(required: RequiredConfirmation) -> str:

@@ -22,7 +22,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import describe_node
 from console.cluster.text import join_names
 from console.presentation.lines import capitalize
-from console.presentation.plans import present_check, present_result
+from console.presentation.plans import present_check, present_verdict
 from console.presentation.rows import Row, Status, StatusLevel, make_note_row
 
 DRY_RUN_STATUS = {
@@ -158,7 +158,7 @@ def _fill_in(text: str, values: Mapping[str, ParameterValue]) -> str:
 def _present_dry_stage(stage: DryRunStage) -> Row:
     """The predicted result of one stage; a plan has the same result as on its own."""
     if stage.status == "ok" and stage.plan is not None:
-        return Row("", f"{stage.plan.title}: {stage.plan.impact.summary}", present_result(stage.plan).status)
+        return Row("", f"{stage.plan.title}: {stage.plan.impact.summary}", present_verdict(stage.plan).status)
     if stage.check and stage.is_untested:
         return present_check(stage.check)
     return Row("", stage.message, DRY_RUN_STATUS[stage.status])

@@ -313,7 +313,7 @@ def killed_run(tmp_path: Path, memory: str, change: str = "drain app2 --yes") ->
     ("words", "code", "says"),
     [
         ("run drain app2", 2, "Not confirmed: give --yes and --reason TEXT. This plan is safe: "),
-        ("run restart db2 --reason x", 2, "Not confirmed: give --confirm db2. This plan is degraded: "),
+        ("run restart db2 --reason x", 2, "Not confirmed: give --confirm db2. This plan is graded CAUTION: "),
         ("run add-secondary", 2, "add-secondary needs a target; there are: db4"),
         ("run drain app9", 2, "no application server 'app9'; did you mean 'app"),
         ("run add-server app2", 3, "Add app2 to the backends: refused: "),

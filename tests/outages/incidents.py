@@ -71,7 +71,7 @@ def break_server(cluster: Cluster, _: Attempts) -> Expectation:
     cluster.pool.set_mode("500", "app2")
     time.sleep(random.uniform(6, 8))
     cluster.pool.set_mode("normal", "app2")
-    return Expectation("app2 failed requests", "requests")
+    return Expectation("app2 had errors", "requests")
 
 
 def _kill_and_restart(cluster: Cluster, names: Sequence[str], after_s: float) -> None:

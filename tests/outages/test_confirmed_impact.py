@@ -76,7 +76,7 @@ async def test_one_more_server_can_be_lost_as_the_plan_promised(action: str, par
             cluster.machine.kill("app3")
             run = start(session, plan)
             assert await run.wait() is Outcome.REFUSED
-            assert "is now degraded" in run.events[-1].message
+            assert "is now graded CAUTION" in run.events[-1].message
         cluster.machine.kill("app2")
         await expect_service(attempts)
 
@@ -95,7 +95,7 @@ async def test_a_server_is_put_back_if_another_one_is_lost_between_two_steps(act
                 assert await session.undo(run.id, Confirmation("a test")).wait() is Outcome.DONE
             else:
                 assert run.outcome is Outcome.FAILED
-                assert "is now degraded" in run.events[-1].message
+                assert "is now graded CAUTION" in run.events[-1].message
         cluster.machine.kill("app2")
         await expect_service(attempts)
         assert cluster.machine.read_pid("app1") == first_pid

@@ -65,7 +65,7 @@ def test_a_plan_has_the_same_result_checks_and_steps_in_every_output(result: str
     document, text, screen = plan_to_json(plan), capsys.readouterr().out, read_screen(draw_plan(plan, WIDTH))
     assert document["result"] == result
     assert f": {result}: " in text.splitlines()[1]
-    assert keep_words(screen).startswith(result)
+    assert keep_words(screen).startswith("caution" if result in ("warning", "degraded") else result)
     expected = [f"{check['result']} {check['says']} {check['value']}" for check in document["preflight"]]
     expected += document["notes"]
     for step in document["steps"]:
@@ -106,7 +106,7 @@ async def test_a_hold_has_one_wording_and_its_date_if_that_is_not_today(
 ) -> None:
     end = AT + timedelta(hours=hours)
     hold = Hold(target="app2", admin=Admin.DRAIN, owner="ann", reason="kernel", since=AT, until=end)
-    snapshot, expected = replace(draining(), holds=(hold,)), f"drain set by ann at 03:00 UTC, until {until}: kernel"
+    snapshot, expected = replace(draining(), holds=(hold,)), f"drained by ann at 03:00 UTC, until {until}: kernel"
     print_snapshot(snapshot)
     assert expected in capsys.readouterr().out
     assert Row("hold", expected) in present_node(snapshot, "app", "app2")[0].rows

@@ -52,12 +52,12 @@ async def test_nothing_that_the_decision_needs_is_folded(action: str, example: E
     assert (stored.hash, stored.notes) == (plan.hash, plan.notes)
 
 
-async def test_a_plan_that_takes_nothing_out_of_service_is_not_called_degraded(tmp_path: Path) -> None:
+async def test_people_read_one_word_for_a_grade_and_scripts_its_stored_name(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         for action, target, values, word in (
             ("add-secondary", "db4", {}, "CAUTION"),
             ("resize", "db2", {"disk": "200GiB"}, "CAUTION"),
-            ("restart", "db2", {}, "DEGRADED"),
+            ("restart", "db2", {}, "CAUTION"),
         ):
             await session.refresh_for_plan(action, target, values)
             plan = session.make_plan(action, target, values)

@@ -247,7 +247,7 @@ async def test_a_refused_plan_has_nothing_to_press_but_cancel() -> None:
 @pytest.mark.thorough
 async def test_a_plan_with_a_failed_check_is_never_called_safe(capsys: pytest.CaptureFixture[str]) -> None:
     lagging = with_member(calm(), "db3", lag_s=15.0)
-    for snapshot, target, word in ((lagging, "db1", "▲ WARNING"), (calm(), "db2", "■ REFUSED")):
+    for snapshot, target, word in ((lagging, "db1", "▲ CAUTION"), (calm(), "db2", "■ REFUSED")):
         session = StillSession(snapshot)
         async with planned(session, action="step-down", target=target) as pilot:
             assert word in pilot.read("text")
@@ -298,7 +298,7 @@ async def test_a_second_election_within_minutes_is_confirmed_with_a_name() -> No
 
 @pytest.mark.parametrize(
     ("action", "column", "says"),
-    [("restart", "during", "▲ DEGRADED  while this runs: cannot lose"), ("stop", "after", "▲ DEGRADED  cannot lose")],
+    [("restart", "during", "▲ CAUTION  while this runs: cannot lose"), ("stop", "after", "▲ CAUTION  cannot lose")],
 )
 @pytest.mark.thorough
 async def test_the_impact_of_a_restart_is_shown_as_temporary(action: str, column: str, says: str) -> None:
@@ -351,7 +351,7 @@ async def test_an_impact_that_grew_while_reading_must_be_read_again() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:
         await show(pilot, session, ONE_IN_MAINT)
-        assert "app3 went out of service, so this plan is now degraded. Ctrl+R shows" in pilot.read("state")
+        assert "app3 went out of service, so this plan is now graded CAUTION. Ctrl+R shows" in pilot.read("state")
         await pilot.press("enter", "enter")
         assert started(session) == []
 
@@ -362,7 +362,7 @@ async def test_the_plan_of_a_runbook_is_stale_if_its_impact_grew_but_not_if_it_b
     safe = ShownPlan(session, make_plan, make_plan())
     session.picture = ONE_IN_MAINT
     safe.recheck()
-    assert "so this plan is now degraded" in safe.stale_reason
+    assert "so this plan is now graded CAUTION" in safe.stale_reason
     degraded = ShownPlan(session, make_plan, make_plan())
     session.picture = calm()
     degraded.recheck()

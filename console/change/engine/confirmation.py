@@ -38,7 +38,8 @@ def describe_worsening(confirmed: Plan, fresh: Plan) -> str:
     if now.deletes_more_than(then) and then.deleted:
         return f"this plan now also deletes {join_names(set(now.deleted) - set(then.deleted))}"
     if now.is_worse_than(then):
-        return f"this plan was {then.grade} ({then.summary}), and is now {now.grade} ({now.summary})"
+        before, after = (f"{impact.grade.description} ({impact.summary})" for impact in (then, now))
+        return f"this plan was {before}, and is now {after}"
     ends_another_hold = fresh.overrules_other_hold_than(confirmed)
     needs_another_name = confirmed.text_to_type not in (fresh.text_to_type, confirmed.cluster) and fresh.text_to_type
     return f"this plan now {fresh.risk_description}" if ends_another_hold or needs_another_name else ""

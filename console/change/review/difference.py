@@ -10,7 +10,7 @@ MAX_CAUSES = 2
 
 
 def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapshot) -> str:
-    """`app3 went down, so this plan is now degraded.`; empty if the shown plan can still be confirmed."""
+    """`app3 went down, so this plan is now unsafe.`; empty if the shown plan can still be confirmed."""
     if not shown.is_repeated_by(latest):
         if dict(shown.state_fingerprint).get("Primary") != dict(latest.state_fingerprint).get("Primary"):
             primary = now.replica_set.primary
@@ -25,7 +25,7 @@ def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapsho
         return ""
     causes = list(_list_losses(shown, latest, before, now))
     if causes and latest.impact.is_worse_than(shown.impact):
-        grade = "riskier" if latest.impact.grade is shown.impact.grade else latest.impact.grade
+        grade = "riskier" if latest.impact.grade is shown.impact.grade else latest.impact.grade.description
         return f"{_join(causes)}, so this plan is now {grade}."
     return f"The cluster has changed: {worsening}."
 

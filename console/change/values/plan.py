@@ -321,7 +321,7 @@ class Plan(Immutable, kw_only=True):
             return f"leaves out {join_names(self.unreachable_balancers)}, which may still serve clients"
         if self.unread_checks and self.impact.grade is SafetyGrade.SAFE:
             return f"was made without reading the {join_names(check.name for check in self.unread_checks)}"
-        return f"is {self.impact.grade}: {self.impact.summary}"
+        return f"is {self.impact.grade.description}: {self.impact.summary}"
 
     @property
     def warning_advice(self) -> str:

@@ -85,7 +85,7 @@ CONFIRM_OPTIONS = (
     click.option(
         "--confirm",
         metavar="WORDS",
-        help="Confirm a degraded plan (with the target's name) or an unsafe one (with the cluster's name).",
+        help="Confirm a plan graded CAUTION (with the target's name) or UNSAFE (with the cluster's name).",
     ),
 )
 """The options of every command that changes something."""

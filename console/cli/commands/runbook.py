@@ -317,7 +317,9 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
         else:
             result = stage.message
             if stage.status == "ok" and stage.plan:
-                result = format_row(present_result(stage.plan)._replace(label=stage.plan.title))
+                result = format_row(
+                    present_result(stage.plan, is_for_people=sys.stdout.isatty())._replace(label=stage.plan.title)
+                )
             title = f"{stage.key}  {stage.title}"
             status = "warning" if stage.is_untested else DRY_RUN_STATUS[stage.status].label
             if sys.stdout.isatty():
@@ -326,7 +328,8 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
     if (elections := count_elections(stages)) and not as_json:
         echo(f"elections   {elections} expected")
     if (worst := combine_impacts(stages)) and not as_json:
-        impact = present_impact(worst, has_warnings=any(stage.has_warnings for stage in stages))
+        has_warnings = any(stage.has_warnings for stage in stages)
+        impact = present_impact(worst, has_warnings=has_warnings, is_for_people=sys.stdout.isatty())
         echo(f"overall     worst {format_row(impact)}")
     return 3 if any(stage.status == "refused" for stage in stages) else 0
 

@@ -112,7 +112,7 @@ def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
         if not finding.cause:
             step = suggest_next_step(finding, snapshot)
             print_line(make_text(f"         next: {step.label}"))
-            print_labelled_values(present_repair(step), indent=" " * 9)
+            print_labelled_values(present_repair(step, is_for_people=stdout.is_terminal), indent=" " * 9)
             print_labelled_values(present_evidence(snapshot.find_evidence(finding)), indent=" " * 9)
 
 

@@ -190,11 +190,9 @@ def _judge_without_failure(snapshot: Snapshot) -> Availability:
     if probe and probe.failed_twice:
         return Availability(evidence="the write probe failed while this console did not run on time")
     if facts.commit_wait_s is None:
-        return Availability(evidence=f"the majority commit point of {primary.name} has not been read")
+        return Availability(evidence=f"{primary.name} has not reported whether its writes are replicated")
     if not facts.commit_wait_s:
-        return Availability(
-            result=SuccessState.YES, evidence=f"the majority commit point of {primary.name} is up to date"
-        )
+        return Availability(result=SuccessState.YES, evidence=f"a majority has the writes of {primary.name}")
     behind = f"replication is {format_rounded_duration(facts.commit_wait_s)} behind"
     if replica_set.write_concern and replica_set.write_concern.w == 1:
         return Availability(

@@ -46,6 +46,16 @@ class SafetyGrade(StrEnum):
     DEGRADED = "degraded"
     UNSAFE = "unsafe"
 
+    @property
+    def word(self) -> str:
+        """What people read. DEGRADED is a verdict on the cluster, so only scripts and stored data get that name."""
+        return "caution" if self is SafetyGrade.DEGRADED else self.value
+
+    @property
+    def description(self) -> str:
+        """Completes "This plan is …"."""
+        return f"graded {self.word.upper()}" if self is SafetyGrade.DEGRADED else self.word
+
 
 class Impact(Immutable, kw_only=True):
     """What a change would leave in service, and what one further loss would leave."""

@@ -240,7 +240,7 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
             if not any(map(gets_unwanted_requests, entries)):  # server-still-used reports these
                 text = f"{text} {describe_remaining_requests(server)}".rstrip()
             if hold := snapshot.find_hold(server.name):
-                text += f" Hold: {hold.describe(snapshot.at)}."
+                text += f" It was {hold.describe(snapshot.at)}."
             if disabled := server.entries_disabled_by_balancer:
                 text += f" Also, {explain_disabled_entries(disabled)}."
             yield make_info(server.name, text, "" if disabled else f"ready {server.name}", title=title)

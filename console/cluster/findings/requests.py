@@ -112,7 +112,7 @@ def _do_most_servers_stall(entry: PoolMember, snapshot: Snapshot) -> bool:
 @register_diagnosis(
     "server-failing",
     title="{subject} fails requests",
-    incident=IncidentText("{} failed requests"),
+    incident=IncidentText("{} had errors"),
     critical=FindingRank.OUTAGE,
     warning=FindingRank.REDUNDANCY,
     layer=Layer.ANSWERS,

@@ -168,7 +168,7 @@ def detect_stalled_writes(snapshot: Snapshot) -> Iterator[Finding]:
         yield make_critical(replica_set.title, f"Writes are not acknowledged: they have waited {wait} for {behind}.")
     else:
         effect = 'newer writes are lost if the Primary fails, and clients that ask for w: "majority" wait'
-        yield make_warning(replica_set.title, f"The majority commit point is {wait} behind: {effect}.")
+        yield make_warning(replica_set.title, f"Replication to a majority is {wait} behind: {effect}.")
 
 
 @register_diagnosis(

@@ -83,4 +83,4 @@ def describe_time_without_primary(replica_set: ReplicaSet) -> str:
     """The end of a sentence: how long there was no Primary before; empty when that was not seen."""
     if replica_set.primary_gap_s is None:
         return ""
-    return f"; no Primary for {format_short_duration(replica_set.primary_gap_s)} as seen from here"
+    return f"; this console saw no Primary for {format_short_duration(replica_set.primary_gap_s)}"

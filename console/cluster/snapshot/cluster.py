@@ -165,13 +165,14 @@ class Hold(Immutable, kw_only=True):
         return PlannedStop(owner=self.owner, reason=self.reason, since=self.since) if self.stopped else self.later_stop
 
     def describe(self, now: datetime | None = None) -> str:
-        """`drain set by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`; `now` as in `format_time`."""
+        """`drained by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`; `now` as in `format_time`."""
         if self.stopped and self.stop:
             return self.stop.describe(now)
         stop = f"; {self.later_stop.describe(now)}" if self.later_stop else ""
         since = format_time(self.since, "minutes", now)
         until = f"until {format_time(self.until, 'minutes', now)}" if self.until else "no end time"
-        return f"{self.admin} set by {self.owner} at {since}, {until}: {self.reason or 'no reason given'}{stop}"
+        change = {Admin.DRAIN: "drained", Admin.MAINT: "put into maintenance", Admin.READY: "set to ready"}[self.admin]
+        return f"{change} by {self.owner} at {since}, {until}: {self.reason or 'no reason given'}{stop}"
 
 
 class PriorityHold(Immutable, kw_only=True):

@@ -158,4 +158,4 @@ def _describe_peer_view(view: PeerView) -> str:
 def _describe_own_view(member: Member) -> str:
     if member.health is Health.UP:
         return f"it reports {member.state}"
-    return "it is down as seen from here" if member.health is Health.DOWN else "its state is unknown here"
+    return "it is down for this console" if member.health is Health.DOWN else "this console cannot read it"

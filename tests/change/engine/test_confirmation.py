@@ -20,7 +20,7 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 NOW_DEGRADED = (
     "this plan was safe (2 of 3 application servers stay in service; one more can be lost), "
-    "and is now degraded (1 of 3 application servers stays in service; no more can be lost)"
+    "and is now graded CAUTION (1 of 3 application servers stays in service; no more can be lost)"
 )
 
 
@@ -62,7 +62,7 @@ async def test_the_name_of_the_target_does_not_cover_a_plan_that_has_become_unsa
         assert plan.text_to_type == "db4"
         world.spares["db4"] = replace(world.spares["db4"], databases=(("billing", 2**35),))
         end = await describe_end(session.start(plan, Confirmation("a test", "db4", is_script=True)))
-        assert end.startswith("refused: this plan was degraded")
+        assert end.startswith("refused: this plan was graded CAUTION")
         assert "is now unsafe" in end
         assert f"Type {session.cluster} to confirm" in end
         assert world.command_log == []
@@ -73,7 +73,7 @@ async def test_a_person_is_asked_only_for_the_name_if_the_plan_has_not_changed(t
         plan = session.make_plan("add-secondary", "db4")
         end = await describe_end(session.start(plan, Confirmation("a test", interactive=True)))
         assert "Type db4 to confirm (`--confirm db4`). To avoid the warning: use --votes 0" in end
-        assert end.startswith("refused: this plan is degraded")
+        assert end.startswith("refused: this plan is graded CAUTION")
         assert world.command_log == []
 
 
@@ -95,8 +95,8 @@ async def test_a_degraded_plan_is_worse_when_the_last_spare_node_is_gone(tmp_pat
         plan = session.make_plan("drain", "app2")
         world.kill("app3")
         result = await describe_end(session.start(plan, Confirmation("a test", "app2", plan.hash, interactive=True)))
-        assert result.startswith("refused: this plan was degraded (2 of 3")
-        assert "is now degraded (1 of 3" in result
+        assert result.startswith("refused: this plan was graded CAUTION (2 of 3")
+        assert "is now graded CAUTION (1 of 3" in result
 
 
 async def test_a_server_is_not_stopped_but_put_back_if_another_one_was_lost_while_it_drained(tmp_path: Path) -> None:

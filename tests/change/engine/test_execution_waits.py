@@ -169,7 +169,7 @@ async def test_a_step_down_is_proved_by_a_higher_term_that_all_see(tmp_path: Pat
         assert (world.primary, world.term) == ("db2", 2)
         [proved] = [event.message for event in run.events if event.kind is EventKind.STEP_VERIFIED]
         assert re.fullmatch(
-            r"db2 is Primary in term 2, confirmed by 3 members; no Primary for \d+ ms as seen from here", proved
+            r"db2 is Primary in term 2, confirmed by 3 members; this console saw no Primary for \d+ ms", proved
         )
 
 

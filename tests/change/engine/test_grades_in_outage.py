@@ -180,7 +180,7 @@ async def test_a_server_that_the_run_has_drained_is_not_stopped_after_another_ha
         run = session.start(session.make_plan("stop", "app2"), YES)
         await reach(run, 2)
         world.kill("app1")
-        assert "is now degraded" in await finish(run, Outcome.FAILED)
+        assert "is now graded CAUTION" in await finish(run, Outcome.FAILED)
         assert world.get_admin_states("app2") == {Admin.READY}
 
 

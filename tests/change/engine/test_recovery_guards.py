@@ -82,7 +82,7 @@ async def test_a_rollback_has_its_own_plan_and_a_script_may_restore_the_former_s
     assert (plan.title, plan.text_to_type) == ("Roll back start db3", "db3")
     assert [step.command for step in plan.steps] == ["db3: systemctl stop db3"]
     unread = Confirmation("a test", interactive=True)
-    assert "is now degraded" in await finish(session.undo(run_id, unread), Outcome.REFUSED)
+    assert "is now graded CAUTION" in await finish(session.undo(run_id, unread), Outcome.REFUSED)
     await finish(session.undo(run_id, SCRIPT))
     assert world.stopped_nodes == {"db3"}
     assert "db3" in world.lease_store.holds
@@ -138,7 +138,7 @@ async def test_a_rollback_that_returns_nothing_leaves_a_later_hold(session: Sess
 async def test_a_resumed_maint_needs_a_confirmation_of_its_present_impact(session: Session, world: World) -> None:
     run_id = await stop_after_step(session, 1, "maint", "app2")
     world.kill("app3")
-    assert "is now degraded" in await finish(session.resume(run_id, SCRIPT), Outcome.REFUSED)
+    assert "is now graded CAUTION" in await finish(session.resume(run_id, SCRIPT), Outcome.REFUSED)
     await finish(session.resume(run_id, replace(SCRIPT, typed_text=session.cluster)))
 
 

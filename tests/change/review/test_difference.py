@@ -27,7 +27,7 @@ def explain(before: Snapshot, now: Snapshot, action: str, target: str) -> str:
 
 async def test_the_node_that_went_down_is_named() -> None:
     down = with_server(with_pools(calm(), "app3", check=Health.DOWN), "app3", health=Health.DOWN)
-    assert explain(calm(), down, "drain", "app2") == "app3 went down, so this plan is now degraded."
+    assert explain(calm(), down, "drain", "app2") == "app3 went down, so this plan is now graded CAUTION."
 
 
 async def test_a_first_reading_is_no_change() -> None:

@@ -40,7 +40,7 @@ def test_a_drain_is_one_event_although_load_balancers_are_read_one_after_the_oth
 def test_a_hold_tells_who_drained_a_server_and_why() -> None:
     held = assess_snapshot(replace(draining(), holds=(HOLD,)))
     assert events((1, draining()), (300, held)) == [
-        (1, "app2: drain set by ann@bastion1 at 02:00 UTC, no end time: kernel")
+        (1, "app2: drained by ann@bastion1 at 02:00 UTC, no end time: kernel")
     ]
 
 

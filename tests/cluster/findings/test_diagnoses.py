@@ -461,7 +461,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "hold-not-kept",
             "warning",
             "app2",
-            "app2 is ready in app on lb2 and web on lb2, despite its hold (drain set by ann@bastion1 at "
+            "app2 is ready in app on lb2 and web on lb2, despite its hold (drained by ann@bastion1 at "
             "02:00 UTC, no end time: kernel). Run `drain app2` to take it out of service again, or `ready "
             "app2` to end the hold.",
         ),
@@ -473,7 +473,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "warning",
             "app2",
             (
-                "app2 should be ready by now (drain set by ann@bastion1 at 02:00 UTC, until 02:59 UTC: "
+                "app2 should be ready by now (drained by ann@bastion1 at 02:00 UTC, until 02:59 UTC: "
                 "kernel). Run `ready app2`, or extend it: `drain app2 --until 2h`."
             ),
         ),

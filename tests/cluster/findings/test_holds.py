@@ -19,7 +19,7 @@ def test_a_hold_that_a_balancer_does_not_follow_is_reported() -> None:
     half = with_pools(kept, "app2", balancer="lb2", admin=Admin.READY)
     [finding] = not_kept(half)
     assert (finding.severity, finding.subject, finding.fix_action) == ("warning", "app2", "drain app2")
-    assert "on lb2, despite its hold (drain set by ann@bastion1 at 02:00 UTC, no end time: kernel)" in finding.message
+    assert "on lb2, despite its hold (drained by ann@bastion1 at 02:00 UTC, no end time: kernel)" in finding.message
     assert "lb1" not in finding.message
     assert not_kept(replace(half, lease=LEASE)) == [], "a change is under way"
 

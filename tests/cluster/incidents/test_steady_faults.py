@@ -267,4 +267,4 @@ def test_a_lost_primary_does_not_prolong_the_incident_of_a_repaired_server(is_re
     repaired = old_errors if is_recovering else calm()
     lost = with_database(old_errors if is_recovering else failing("app3"), primary_lost())
     first, _ = list_incidents(watch(START, (19, failing("app3")), (9, repaired), (9, lost), (20, calm())))
-    assert (first.title, first.duration_s) == ("app3 failed requests", 19)
+    assert (first.title, first.duration_s) == ("app3 had errors", 19)

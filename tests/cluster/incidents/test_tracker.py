@@ -109,7 +109,7 @@ def test_an_outage_may_last_longer_while_a_balancer_stays_down(still_down: tuple
 def test_faults_that_follow_each_other_at_once_stay_separate() -> None:
     faults = kill(calm(), "db3"), failing("app2"), kill(calm(), "lb1"), kill(calm(), "app1")
     tracker = feed(*(state for fault in faults for state in ((2, calm()), (6, fault))), HEALTHY)
-    assert list_titles(tracker) == ["db3 failed", "app2 failed requests", "lb1 failed", "app1 failed"]
+    assert list_titles(tracker) == ["db3 failed", "app2 had errors", "lb1 failed", "app1 failed"]
 
 
 def test_a_killed_server_is_no_consequence_of_an_election() -> None:

@@ -82,4 +82,4 @@ def test_the_event_of_a_new_primary_includes_the_gap(heard: Heard) -> None:
     before = heard.hear(5.0, said("db1", 1))
     after = heard.hear(5.024, said("db2", 2, leads=True))
     [told] = [change for change in diff_snapshots(before, after) if change.kind == "primary"]
-    assert told.message == "db2:27017 is Primary in term 2; no Primary for 24 ms as seen from here"
+    assert told.message == "db2:27017 is Primary in term 2; this console saw no Primary for 24 ms"

@@ -137,7 +137,7 @@ def test_a_member_that_others_see_differently_is_a_contradiction() -> None:
     assert of_member(with_member(calm(), "db2", seen_by=seen), "db2") == "db1 sees DOWN, it reports SECONDARY"
     unseen = with_member(calm(), "db2", health=Health.DOWN, state=MemberState.DOWN)
     assert of_member(unseen, "db2") == (
-        "db1 sees SECONDARY, it is down as seen from here; db3 sees SECONDARY, it is down as seen from here"
+        "db1 sees SECONDARY, it is down for this console; db3 sees SECONDARY, it is down for this console"
     )
 
 

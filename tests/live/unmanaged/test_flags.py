@@ -65,7 +65,7 @@ def test_no_request_fails(whole_site: Site, configure: BalancerConfigurator) -> 
     assert not [output for output in outputs if "Waited" in output]
     assert "verdict: HEALTHY" in seen_by_colleague
     assert "app2 up external drain" in seen_by_colleague
-    assert "Hold: drain set by" in seen_by_colleague
+    assert "It was drained by" in seen_by_colleague
 
 
 @pytest.mark.parametrize(("checked_path", "has_clients"), [("", True), ("", False), ("/other", True)])

@@ -147,8 +147,8 @@ def _list_sticky_notes(snapshot: Snapshot, server: AppServer, *, then_maint: boo
     elif then_maint:
         yield Abridged(f"{text} The maintenance that follows moves them to other servers.")
     else:
-        short = f"Sticky clients may stay on {server.name}; `--sticky move` moves them."
-        yield Abridged(f"{text} `--sticky move` moves them to other servers.", short)
+        short = f"Clients with a sticky session can still reach {server.name}. To move them, use `--sticky move`."
+        yield Abridged(f"{text} To move them to other servers, use `--sticky move`.", short)
 
 
 def _list_bypass_notes(server: AppServer, *, then_maint: bool) -> Iterator[str]:

@@ -97,7 +97,7 @@ def test_a_server_in_maintenance_stays_there_and_the_reason_is_shown() -> None:
     held = stopped("app2", with_pools(with_spares(calm()), "app2", admin=Admin.MAINT))
     made = plan(held, "app2")
     assert not made.blocking_checks
-    held = "drain set by ann@bastion1 at 2026-11-23 02:18 UTC, until 2026-11-23 04:00 UTC: kernel update"
+    held = "drained by ann@bastion1 at 2026-11-23 02:18 UTC, until 2026-11-23 04:00 UTC: kernel update"
     assert warned(made) == f"reason why app2 is out of service: {held}"
     assert made.notes == ("app2 stays out of service (maint). `ready app2` puts it back into service.",)
     assert made.steps[1].proof.description == "app2 passes its health check"

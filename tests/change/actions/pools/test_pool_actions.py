@@ -158,7 +158,7 @@ def test_an_unknown_cluster_refuses_every_change() -> None:
 def test_a_note_warns_of_sticky_sessions() -> None:
     note, _ = plan(calm()).notes
     assert "web on lb1, web on lb2" in note
-    assert "`--sticky move` moves them to other servers." in note
+    assert "To move them to other servers, use `--sticky move`." in note
     for action in ("maint", "remove-server"):
         assert plan(calm(), action).notes[0].endswith("The maintenance that follows moves them to other servers.")
     assert not any("Sticky" in note for note in plan(with_pools(calm(), "app2", sticky=False)).notes)

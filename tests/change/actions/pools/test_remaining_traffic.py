@@ -94,7 +94,10 @@ async def test_an_unused_rule_is_only_a_possibility_and_costs_no_time(tmp_path: 
 
 @pytest.mark.parametrize(
     ("states", "note"),
-    [((), "Sticky clients can still reach app2."), (tuple(Admin), "app2 still serves its sticky clients.")],
+    [
+        ((), "Sticky clients can still reach app2."),
+        (tuple(Admin), "Sticky clients can still reach app2, and did so in"),
+    ],
 )
 async def test_sticky_clients_are_a_fact_only_if_they_were_counted(
     tmp_path: Path, states: tuple[Admin, ...], note: str
