@@ -29,12 +29,11 @@ $(READY): pyproject.toml constraints.txt
 demo: $(READY)  ## open the console on a cluster on this machine
 	$(BIN)/watchkeeper demo
 
-# One worker more than cores, because some tests wait.
-PARALLEL_PYTEST = $(BIN)/pytest --ignore tests/live -p no:anyio \
-	--numprocesses $$(($$(nproc) + 1)) --maxprocesses 8 --dist worksteal
+PARALLEL_PYTEST = $(BIN)/pytest --ignore tests/live -p no:anyio --maxprocesses 8 --dist worksteal
 
-test: $(READY)  ## the pure tests, each action, screen and command once, and the snapshots of the main flows
-	$(PARALLEL_PYTEST) -m "not live and not hosts and not slow and not thorough"
+# Each worker collects all tests, which is a large part of this suite's time. So it has no spare worker.
+test: $(READY)  ## the pure tests, one case of each action and screen, and the snapshots of the main flows
+	$(PARALLEL_PYTEST) --numprocesses $$(nproc) -m "not live and not hosts and not slow and not thorough"
 
 check: lint test test-thorough test-live  ## everything that must pass before a change is merged
 
@@ -47,8 +46,9 @@ lint: $(READY)  ## format, lint, spelling, types and import rules
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 
+# One worker more than cores, because some tests wait.
 test-thorough: $(READY)  ## the other tests that need no cluster: faults, kills, variants, every screen
-	$(PARALLEL_PYTEST) -m "not live and not hosts and not slow and thorough" $(ARGS)
+	$(PARALLEL_PYTEST) --numprocesses $$(($$(nproc) + 1)) -m "not live and not hosts and not slow and thorough" $(ARGS)
 
 test-live: programs  ## the tests on real mongod, haproxy, nginx and sshd processes
 	$(BIN)/pytest -m "live and not slow" --ignore tests/screens --numprocesses 2 --dist loadgroup --timeout 300

@@ -49,6 +49,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Iterator[None]:
 @pytest.hookimpl(trylast=True)
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.import_plugin("tests.skips")
+    config.pluginmanager.import_plugin("tests.basic")
     config.pluginmanager.import_plugin("tests.sample")
     config.pluginmanager.import_plugin("tests.leftover_tasks")
     config.add_cleanup(scheduling.stop_shared_servers)

@@ -1,6 +1,7 @@
 """With `THOROUGH=sample`, the thorough tests with many simulated cases run only a fixed part of them.
 
 All cases take half an hour on two slow cores, which `.ci/run` needs for its other parts.
+The tests that `tests/basic.py` makes thorough always run with all their cases.
 """
 
 import os
@@ -20,7 +21,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         return
     cases_by_test = defaultdict(list)
     for item in items:
-        if item.nodeid.startswith(FOLDERS) and item.get_closest_marker("thorough"):
+        marker = item.get_closest_marker("thorough")
+        if item.nodeid.startswith(FOLDERS) and marker and marker.kwargs.get("sampled", True):
             cases_by_test[item.nodeid.partition("[")[0]].append(item)
     large_tests = (cases for cases in cases_by_test.values() if len(cases) > MAX_COMPLETE_CASES)
     omitted = {case for cases in large_tests for number, case in enumerate(cases) if number % STRIDE}

@@ -81,6 +81,7 @@ def test_every_action_has_a_case(action: Action) -> None:
     assert {kill.action for kill in case.kills} == (set() if case.why_not_killed else {action.name})
 
 
+@pytest.mark.basic
 @parametrize_examples(first_is_basic=True)
 async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, example: Example) -> None:
     async with memory_session(tmp_path, failover=example.failover) as (session, _):

@@ -99,6 +99,7 @@ def test_options_are_accepted_before_and_after_the_command(tmp_path: Path, memor
         assert json.loads(out)["cluster"] == "cli"
 
 
+@pytest.mark.basic
 def test_status_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     document = json.loads(watchkeeper(tmp_path, "status", "--json", "--cluster", memory)[1])
     keys = "cluster at environment tolerates app_servers balancers replica_set nodes findings lease lease_reason holds"
@@ -126,6 +127,7 @@ def test_a_plan_without_a_target_is_a_usage_error(tmp_path: Path, memory: str) -
     assert (code, "Missing argument 'TARGET'" in err) == (2, True)
 
 
+@pytest.mark.basic
 def test_a_plan_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     code, out, _ = watchkeeper(tmp_path, "plan", "drain", "app2", "--json", "--cluster", memory)
     document = json.loads(out)
@@ -136,6 +138,7 @@ def test_a_plan_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     assert set(document["steps"][0]) == {"does", "command", "only_if", "proof", "undo", "rollback", "patience_s"}
 
 
+@pytest.mark.basic
 def test_a_run_prints_events_and_writes_journal_records(tmp_path: Path, memory: str) -> None:
     code, out, _ = watchkeeper(
         tmp_path, "run", "drain", "app2", "--reason", "kernel", "--yes", "--json", "--cluster", memory

@@ -140,6 +140,7 @@ async def test_the_dry_run_says_yes_and_leaves_nothing(disk: Disk) -> None:
     assert disk.names() == ["app.conf"]
 
 
+@pytest.mark.basic  # in CI, only `make test` runs without root
 @pytest.mark.skipif(os.geteuid() == 0, reason="root may write everywhere")
 async def test_the_dry_run_says_no_where_this_user_may_not_write(disk: Disk) -> None:
     disk.folder.chmod(0o500)

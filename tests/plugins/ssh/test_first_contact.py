@@ -186,6 +186,7 @@ async def test_where_nothing_can_be_kept_trust_is_refused_with_the_fix(network: 
         await shells.trust(await shells.shown("db1"))
 
 
+@pytest.mark.basic  # in CI, only `make test` runs without root
 @pytest.mark.skipif(os.geteuid() == 0, reason="root may write everywhere")
 async def test_a_file_that_cannot_be_written_is_told(network: Network, tmp_path: Path) -> None:
     server = await network.server()
