@@ -1,5 +1,6 @@
 """The rows of readiness with equal rows joined, so that a healthy site of any size has only a few."""
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -9,6 +10,7 @@ from console.presentation.rows import Status, StatusLevel
 
 FAULT_LEVELS = (StatusLevel.FAILED, StatusLevel.WARNING, StatusLevel.OFF)
 """The worst first; the last one is that of an accepted risk."""
+LABEL_BY_LEVEL = {StatusLevel.WARNING: "to correct", StatusLevel.UNKNOWN: "not known", StatusLevel.OFF: "accepted"}
 DEFAULT_NAMES_LENGTH = 30
 
 
@@ -65,8 +67,24 @@ def join_equal_rows(readiness: Readiness) -> list[JoinedRow]:
     return sorted(joined, key=_rank)
 
 
-def _rank(joined: JoinedRow) -> tuple[bool, ...]:
-    """Faults, then unknown losses, then pauses. A reboot that was not tested moves no row."""
+def summarize_joined_rows(joined_rows: Sequence[JoinedRow]) -> Status:
+    """Counts the machines and failure domains by their worst answer: `1 to correct, 2 not known`."""
+    counts = Counter(_find_worst_level(joined) for joined in joined_rows for _ in joined.rows)
+    text = ", ".join(f"{counts[level]} {label}" for level, label in LABEL_BY_LEVEL.items() if counts[level])
+    if not text:
+        return Status("no test has failed", StatusLevel.OK) if joined_rows else Status()
+    return Status(text, next(level for level in LABEL_BY_LEVEL if counts[level]))
+
+
+def _find_worst_level(joined: JoinedRow) -> StatusLevel:
     levels = (joined.failure.severity, joined.reboot.severity)
-    is_known = joined.failure.severity is not StatusLevel.UNKNOWN
+    if StatusLevel.FAILED in levels:
+        return StatusLevel.WARNING
+    return next((level for level in LABEL_BY_LEVEL if level in levels), StatusLevel.OK)
+
+
+def _rank(joined: JoinedRow) -> tuple[bool, ...]:
+    """Faults, then unknown losses, then pauses. A test that was not made moves no row."""
+    levels = (joined.failure.severity, joined.reboot.severity)
+    is_known = joined.rows[0].prediction.is_survived is not None
     return *(level not in levels for level in FAULT_LEVELS), is_known, not joined.rows[0].pauses

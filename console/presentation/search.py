@@ -26,7 +26,7 @@ SYNONYMS = {
     "findings": "problems alerts warnings errors tips wrong",
     "logs": "errors exceptions why cause tail",
     "unfinished": "interrupted left stopped resume continue",
-    "readiness": "audit survive risk",
+    "what if": "topology readiness audit survive risk domains racks",
     "headroom": "capacity scale sizing",
     "roll back": "undo reverse revert rollback",
     "drain": "maintenance disable offline take out",

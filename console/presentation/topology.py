@@ -69,5 +69,5 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
 def present_failure_domain(domain: FailureDomain) -> Section:
     """The nodes of a failure domain, and the impact of losing them."""
     impact = Row("if lost", domain.summary, Status(severity=STATUS_LEVEL_BY_SUCCESS[domain.is_loss_tolerated]))
-    nodes = Row("contains", ", ".join((*domain.balancers, *domain.app_servers, *domain.members)))
+    nodes = Row("contains", ", ".join(domain.nodes))
     return Section(f"failure domain {domain.name}" if domain.name else "no failure domain", [impact, nodes])

@@ -206,7 +206,8 @@ class Console(FailSafeApp):
     def key_scopes(self) -> tuple[str, ...]:
         """The groups of the commands that work on the current screen, the most specific first."""
         shared = {"replay": self.replay is not None, "view": isinstance(self.screen, View), "everywhere": True}
-        return getattr(self.screen, "key_scope", ""), *(scope for scope, applies in shared.items() if applies)
+        own = getattr(self.screen, "key_scope", ""), *getattr(self.screen, "further_key_scopes", ())
+        return *own, *(scope for scope, applies in shared.items() if applies)
 
     def on_resize(self, event: Resize) -> None:
         """Cover the screen while the terminal is too small."""

@@ -16,6 +16,8 @@ ALIASES = {
     "exit": "quit",
     "events": "history",
     "timeline": "history",
+    "topology": "what if",
+    "readiness": "what if",
     "advice": "headroom",
     "interrupted": "unfinished",
     "way back": "roll back",

@@ -36,6 +36,7 @@ FIND_HELP = "Find a task, a node, a runbook or an incident, or type a command"
 VERIFY_HELP = "Check that no record of the journal was altered"
 SHELL_HELP = "Open a shell on the selected node, if the cluster file allows it"
 NEXT_STEP_HELP = "Open the next step; nothing changes yet"
+WHAT_IF_HELP = "Show where each node is, and what a failure or a reboot would do"
 CANCEL_HELP = "Close without changing anything"
 
 
@@ -44,7 +45,8 @@ SCREEN_TITLES = {
     "view": "Views: on every full screen",
     "finder": "Finder",
     "dashboard": "Dashboard",
-    "topology": "Topology",
+    "topology": "What if",
+    "readiness": "What if: its tests",
     "timeline": "History",
     "report": "Incident report",
     "journal": "A change in the history",
@@ -59,7 +61,6 @@ SCREEN_TITLES = {
     "plan": "Plan",
     "progress": "Running change",
     "findings": "Findings",
-    "readiness": "Readiness",
     "operations": "Running operations",
     "unfinished": "Unfinished work",
     "fleet": "Fleet",
@@ -132,10 +133,10 @@ COMMANDS = (
     _make_view_command("dashboard", "1", "Show the whole cluster on one screen"),
     Command("topology.actions", "a", "actions", "Choose an action for the selected rows", "screen.open_menu"),
     Command("topology.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
-    Command("topology.next", "tab", "next", "Go to the next table in the request path", "app.focus_next"),
-    Command("topology.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
+    Command("topology.next", "tab", "next", "Go to the next tier or table", "app.focus_next"),
+    Command("topology.previous", "shift+tab", "previous", "Go back one tier or table", "app.focus_previous", False),
     Command("topology.back", "escape", "back", "Clear filters and marks, then return to the dashboard", "screen.back"),
-    _make_view_command("topology", "t,2", "Show the request path and the failure domains"),
+    _make_view_command("topology", "t,2", WHAT_IF_HELP, title="what if"),
     Command("timeline.detail", "enter", "details", "Show the report, or the steps of a change", "screen.detail"),
     Command("timeline.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("timeline.report", "i", "report", "Show the report of the incident", "screen.report", False),
@@ -155,7 +156,7 @@ COMMANDS = (
     _make_view_command("unfinished", "u,8", "Resume or roll back a change or runbook"),
     _make_view_command("fleet", "9", "Show all clusters, the worst first"),
     _make_view_command("connections", "0", "Test every connection, and show the fixes"),
-    _make_view_command("readiness", "w", "Show what a failure or a reboot would do"),
+    Command("view.readiness", "w", "what if", WHAT_IF_HELP, "app.open_view('topology')", False),
     Command("readiness.detail", "enter", "details", "List all tests of the selected row", "screen.detail"),
     Command("readiness.step", "F", "next step", NEXT_STEP_HELP, "screen.open_next_step"),
     Command("readiness.again", "ctrl+r", "refresh", "Run all tests again now", "screen.test_again"),

@@ -54,14 +54,13 @@ from console.tui.screens.operations import OperationsScreen
 from console.tui.screens.password import ask_for_secrets, ask_for_sudo_password, renew_passwords
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import PlanScreen
-from console.tui.screens.readiness import ReadinessScreen
 from console.tui.screens.replacement import NewMachineDialog, ReplacementScreen
 from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
 from console.tui.screens.text import TextScreen
 from console.tui.screens.themes import ThemesScreen
-from console.tui.screens.topology.screen import TopologyScreen
+from console.tui.screens.what_if.screen import WhatIfScreen
 from console.tui.themes import save_theme
 from console.tui.view import show_errors
 from console.tui.widgets.common import is_command_enabled
@@ -87,10 +86,9 @@ class Navigator(ReplayNavigator):
         if name == "runbooks" and self.runbook_driver.is_active:
             return RunbookRunScreen(feed, self.runbook_driver)
         views: dict[str, Callable[[], Screen[Any]]] = {
-            "topology": lambda: TopologyScreen(feed),
+            "topology": lambda: WhatIfScreen(feed),
             "timeline": lambda: HistoryScreen(feed, app.journal_folder, app.cluster, "all"),
             "findings": lambda: FindingsScreen(feed),
-            "readiness": lambda: ReadinessScreen(feed),
             "runbooks": lambda: RunbooksScreen(feed, app.config_dir),
             "journal": lambda: HistoryScreen(feed, app.journal_folder, app.cluster, "changes"),
             "headroom": lambda: TextScreen("Headroom and scaling", partial(draw_headroom, feed), feed),

@@ -81,11 +81,13 @@ class View(Screen[ScreenResultType]):
 
     key_scope: ClassVar[str]
     """The group of its commands in `commands.py`."""
+    further_key_scopes: ClassVar[tuple[str, ...]] = ()
+    """The groups of the screens that it has replaced, whose commands keep their ids."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         """Bind the keys of its group, then those of all views."""
         if "key_scope" in vars(cls):
-            cls.BINDINGS = make_bindings(cls.key_scope, "view")
+            cls.BINDINGS = make_bindings(cls.key_scope, *cls.further_key_scopes, "view")
         super().__init_subclass__(**options)
 
     def __init__(self) -> None:
@@ -96,7 +98,7 @@ class View(Screen[ScreenResultType]):
     def compose_footer(self) -> ComposeResult:
         """The last lines of the screen: the prompt and the key bar."""
         yield Prompt()
-        yield KeyBar(self.key_scope, "view")
+        yield KeyBar(self.key_scope, *self.further_key_scopes, "view")
 
     @property
     def visible_tables(self) -> Iterator[Table]:

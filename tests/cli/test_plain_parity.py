@@ -180,7 +180,7 @@ def dead_console(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 VIEWS = {
-    "view.topology": ("2", "topology", "writes continue: 2 of 3 servers in service"),
+    "view.topology": ("2", "topology", "2 of 3 servers in service, 2 of 3 votes"),
     "view.timeline": ("3", "timeline", "drain app1"),
     "view.findings": ("4", "requirements", "No failure domain is set for app4 and db4"),
     "view.runbooks": ("5", "runbooks", "Planned failover drill"),

@@ -106,7 +106,7 @@ class Console(Terminal):
                 self._answer_stage(stage, patch)
 
     def wait_for_domain(self, domain: str) -> None:
-        """The topology shows when the console uses an edited cluster file."""
+        """The view "what if" shows when the console uses an edited cluster file."""
         self.type("t")
         self.wait_for(domain)
         self.type(ESCAPE)

@@ -6,7 +6,7 @@ import pytest
 
 from console.cluster.readiness.report import assess_readiness
 from console.cluster.snapshot import Snapshot
-from console.presentation.joined_readiness import join_equal_rows
+from console.presentation.joined_readiness import join_equal_rows, summarize_joined_rows
 from console.presentation.readiness import summarize_failure, summarize_reboot
 from tests.cluster.pictures import calm, empty, large, primary_lost, unknown
 from tests.cluster.readiness.sites import BAD_FILE, with_access, with_address, with_reports
@@ -50,3 +50,11 @@ def test_each_row_is_kept_once_with_its_own_answers(make_snapshot: Callable[[], 
     for joined, row in pairs:
         assert joined.failure == summarize_failure(row)
         assert row.prediction.kind == "domain" or joined.reboot == summarize_reboot(row)
+
+
+def test_the_summary_counts_each_machine_and_failure_domain_by_its_worst_answer() -> None:
+    def summarize(snapshot: Snapshot) -> str:
+        return summarize_joined_rows(join_equal_rows(assess_readiness(snapshot))).label
+
+    assert summarize(with_reports(with_access(with_address(calm())))) == "no test has failed"
+    assert summarize(with_reports(with_access(calm()), lb2={"configuration": BAD_FILE})) == "1 to correct, 3 not known"

@@ -20,7 +20,6 @@ from tests.screens import (
     test_new_host_screens,
     test_operations_screens,
     test_operator_screens,
-    test_readiness_screens,
     test_recovery_screens,
     test_regular_work_flows,
     test_repair_screens,
@@ -33,8 +32,8 @@ from tests.screens import (
     test_sudo_screens,
     test_takeover_screens,
     test_timeline_screens,
-    test_topology_screens,
     test_unmanaged_screens,
+    test_what_if_screens,
 )
 from tests.screens.approved import APPROVED, COLOURED_CASES, SCREENSHOTS, list_files, list_shown_pictures
 
@@ -62,13 +61,12 @@ CASES = (
     *test_screens.SCREENS,
     *(f"{screen}-connecting" for screen in test_screens.CONNECTING),
     *test_file_update_screens.SCREENS,
-    *test_readiness_screens.SCREENS,
     *test_recovery_screens.SCREENS,
     *test_shell_screens.SCREENS,
     *test_sudo_screens.SCREENS,
     *test_takeover_screens.SCREENS,
     *test_timeline_screens.SCREENS,
-    *test_topology_screens.SCREENS,
+    *test_what_if_screens.SCREENS,
     *test_unmanaged_screens.SCREENS,
 )
 

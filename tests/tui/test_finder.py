@@ -94,7 +94,8 @@ def test_the_name_of_a_node_does_not_find_a_longer_one() -> None:
 async def test_every_action_and_view_is_offered() -> None:
     async with opened(StillSession(calm())) as pilot:
         entries = list(pilot.app.navigator.list_entries())
-        assert {command.id for command in COMMANDS if command.opens_view} <= {entry.command for entry in entries}
+        offered = {command.action for command in COMMANDS if any(entry.command == command.id for entry in entries)}
+        assert {command.action for command in COMMANDS if command.opens_view} <= offered
         actions = {f"{action.name} {target}" for action in ACTIONS for target in action.list_targets(calm())}
         assert {*actions, "promote db2", "promote db3", "theme watchkeeper-light"} <= {entry.name for entry in entries}
 

@@ -168,3 +168,15 @@ async def test_details_and_the_dashboard_replay_their_event(tmp_path: Path) -> N
         assert "db1" in pilot.read("title")
         await press(pilot, "p")
         assert "REPLAY 2026-11-23 03:05:00" in pilot.read("header")
+
+
+async def test_the_view_what_if_shows_the_replayed_time_and_tests_nothing(tmp_path: Path) -> None:
+    record_failover(tmp_path)
+    async with opened(StillSession(make_snapshot(0)), tmp_path) as pilot:
+        await press(pilot, "colon", *"replay 2026-11-23T03:05:00", "enter")
+        await pilot.until(lambda: pilot.app.replay)
+        await press(pilot, "w")
+        assert any("■ db1" in row for row in pilot.read_rows("places"))
+        assert not {"refresh", "actions"} & {*pilot.read("keys").split()}
+        await press(pilot, "enter")
+        assert "takeover" in pilot.read("text")

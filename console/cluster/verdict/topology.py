@@ -41,7 +41,13 @@ class FailureDomain(Immutable, kw_only=True):
     """Writes still work; None if they do not work now, or if that is unknown."""
     is_loss_tolerated: bool | None = None
     """As in its row of "if it fails now"; None if that is unknown."""
+    remainder: str = ""
+    """The servers and votes that would be left."""
     summary: str = ""
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        return *self.balancers, *self.app_servers, *self.members
 
 
 def list_failure_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
@@ -114,7 +120,7 @@ def _assess_domain(snapshot: Snapshot, name: str) -> FailureDomain:
     )
     if not name:
         return replace(domain, summary="no failure domain configured")
-    lost = (*domain.balancers, *domain.app_servers, *domain.members)
+    lost = domain.nodes
     prediction = predict_failure(snapshot, name, "domain", lost)
     service = prediction.survives("requests")
     writes = prediction.survives("writes") if snapshot.replica_set.members else None
@@ -123,13 +129,14 @@ def _assess_domain(snapshot: Snapshot, name: str) -> FailureDomain:
     left = min((len(pool.working) for pool in after.pools), default=0)
     in_service = f"{left} of {len(snapshot.app_servers)} servers in service"
     votes = describe_votes(snapshot, after.quorum or measure_quorum(snapshot.replica_set))
-    summary = f"{_describe_outcome(snapshot, prediction, service, writes)}: {in_service}, {votes}"
+    remainder = f"{in_service}, {votes}"
     return replace(
         domain,
         service_survives=service,
         writes_survive=writes,
         is_loss_tolerated=prediction.is_survived,
-        summary=summary,
+        remainder=remainder,
+        summary=f"{_describe_outcome(snapshot, prediction, service, writes)}: {remainder}",
     )
 
 

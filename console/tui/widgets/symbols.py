@@ -2,7 +2,6 @@
 
 from console.change.values.events import EventKind
 from console.cluster.snapshot import MemberState
-from console.cluster.verdict.topology import FailureDomain
 from console.presentation.rows import Status, StatusLevel
 from console.presentation.states import (
     FINDING_SEVERITY_LEVELS,
@@ -75,15 +74,6 @@ CELL_BY_JOURNAL_OUTCOME = {
     "recorded": Cell("· recorded", styles.INACTIVE),
     "CORRUPT": Cell("■ CORRUPT", styles.DOWN),
 }
-
-FAULT_TOLERANCE_SYMBOLS = {True: Cell("●"), False: Cell("▲", styles.WARNING), None: Cell("?", styles.UNKNOWN)}
-"""Whether service and writes continue without a failure domain; what would happen is not red."""
-
-
-def format_domain_failure_impact(domain: FailureDomain) -> Cell:
-    """The impact of losing a whole failure domain."""
-    symbol = FAULT_TOLERANCE_SYMBOLS[domain.is_loss_tolerated] if domain.name else Cell("", styles.MUTED)
-    return Cell(f"{symbol.text} {domain.summary}".strip(), symbol.style)
 
 
 def format_outcome(outcome: str) -> Cell:

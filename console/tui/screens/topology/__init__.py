@@ -1,1 +1,0 @@
-"""The screen with the request path and the failure domains."""
