@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.runbook import Runbook
-from console.change.runbook.dry_run import DryRunStage, predict_machines
+from console.change.runbook.dry_run import DryRunStage, combine_impacts, predict_machines
 from console.change.runbook.format import (
     NODES_PARAMETER,
     PLACEHOLDER_PATTERN,
@@ -22,8 +22,10 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import describe_node
 from console.cluster.text import join_names
 from console.presentation.lines import capitalize
-from console.presentation.plans import present_check, present_verdict
+from console.presentation.plans import present_check, present_impact, present_verdict
 from console.presentation.rows import Row, Status, StatusLevel, make_note_row
+from console.presentation.short_plan import describe_reserves
+from console.values.abridged import abridge
 
 DRY_RUN_STATUS = {
     "ok": Status("ok", StatusLevel.OK),
@@ -153,6 +155,29 @@ def _describe_with_name(stage: StageTable, values: Mapping[str, ParameterValue])
 def _fill_in(text: str, values: Mapping[str, ParameterValue]) -> str:
     """A parameter without a value is written in capitals, as in the help of a command."""
     return fill_placeholders(text, {name: values.get(name, name.upper()) for name in PLACEHOLDER_PATTERN.findall(text)})
+
+
+def present_worst_moment(stages: Sequence[DryRunStage]) -> Row | None:
+    """The grade of the whole run, with one sentence in which each reserve names its tier; None without a change."""
+    if impact := combine_impacts(stages):
+        result = present_impact(impact, has_warnings=any(stage.has_warnings for stage in stages))
+    elif plan := next((stage.plan for stage in stages if stage.status == "ok" and stage.plan), None):
+        impact = plan.impact
+        result = present_verdict(plan)
+    else:
+        return None
+    return result._replace(value=f"at worst: {describe_reserves(impact)}")
+
+
+def list_dry_run_warnings(stages: Iterable[DryRunStage]) -> list[str]:
+    """What the operator should know before the start, although it stops nothing; each is named once."""
+    warnings = []
+    for stage in stages:
+        checks = stage.plan.checks if stage.plan else filter(None, [stage.check])
+        if stage.status == "ok":
+            warnings += [f"{check.name}: {abridge(check.actual)}" for check in checks if check.result == "warning"]
+        warnings += stage.reboot_risks.splitlines()
+    return list(dict.fromkeys(warnings))
 
 
 def _present_dry_stage(stage: DryRunStage) -> Row:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.fault_tolerance.descriptions import describe_members, describe_overload, describe_servers
-from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.fault_tolerance.impact import Impact, SafetyGrade
 from console.cluster.text import pluralize
 from console.presentation.impact import list_changed_figures
 from console.presentation.lines import MAX_WIDTH, Line, Span, capitalize, measure, wrap
@@ -55,16 +55,24 @@ def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
     yield from _present_problems([check for check in plan.checks if check.result == "warning"], width)
 
 
-def _describe_impact(plan: Plan) -> str:
-    """Its summary, without the figures that have their own line."""
-    impact = plan.impact
+def describe_reserves(impact: Impact) -> str:
+    """Its summary, without the figures that have their own line. Each reserve names its tier."""
     after = impact.after
     summary = abridge(impact.summary)
     if after.can_write:
         summary = summary.replace(describe_members(after), _describe_reserve(after.tolerated_losses, "member"))
-    if after.servers_up and not after.backup_server_count and not after.weakest_backend:
+    if after.servers_up:
         reserve = describe_overload(after.peak_load) or _describe_reserve(after.spare_server_count, "server")
-        summary = summary.replace(describe_servers(after), reserve)
+        servers = describe_servers(after)
+        if after.backup_server_count or after.weakest_backend:  # the figures show neither
+            reserve = f"{servers.partition('; ')[0]}; {reserve}"
+        summary = summary.replace(servers, reserve)
+    return summary
+
+
+def _describe_impact(plan: Plan) -> str:
+    impact = plan.impact
+    summary = describe_reserves(impact)
     if impact.is_irreversible:
         summary = f"this cannot be rolled back; {summary}"
     return f"while this runs: {summary}" if plan.is_impact_temporary and not impact.is_irreversible else summary

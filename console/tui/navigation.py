@@ -76,7 +76,7 @@ class Navigator(ReplayNavigator):
 
     def __init__(self, app: Console) -> None:
         super().__init__(app)
-        self.runbook_driver = RunbookDriver(app)
+        self.runbook_driver = RunbookDriver(app, lambda: app.feed.session.snapshot)
         self._has_shell = False
         app.dashboard.follow_runbook(self.runbook_driver)
 

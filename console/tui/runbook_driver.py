@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import aclosing, suppress
 from datetime import UTC, datetime
 from typing import Literal
@@ -12,10 +12,13 @@ from textual.dom import DOMNode
 from textual.signal import Signal
 
 from console.change.runbook import Runbook
+from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, StageTask
 from console.change.values.action import ParameterValue
+from console.change.values.client_impact import read_service
 from console.change.values.plan import Plan
+from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean
 from console.ports.secrets import describe_error
 from console.session import Session
@@ -29,7 +32,7 @@ FINAL_JOURNAL_WRITE_TIMEOUT_S = 2.0
 class RunbookDriver:
     """The runbook of this console: its events, its open question, and the answers."""
 
-    def __init__(self, owner: DOMNode) -> None:
+    def __init__(self, owner: DOMNode, get_snapshot: Callable[[], Snapshot]) -> None:
         self.change_signal: Signal[RunbookDriver] = Signal(owner, "runbook")
         self.events: deque[tuple[datetime, RunbookEvent]] = deque(maxlen=MAX_EVENTS)
         """Newest first."""
@@ -40,11 +43,19 @@ class RunbookDriver:
         """The last stage that was started."""
         self.plan: Plan | None = None
         """The plan of that stage."""
+        self.change_run_id = ""
+        """The run of that plan; empty until it has begun."""
+        self.is_resumed = False
+        """The run began earlier, so its duration and what clients got are known only in part."""
         self.requested_end: Literal["", "stop", "unwind"] = ""
         """Set when the operator has requested to stop or roll back; it answers all further questions."""
         self.problem = ""
         """Why the runbook cannot continue, for example because the journal cannot be written."""
         self._owner = owner
+        self._get_snapshot = get_snapshot
+        self._clients: ClientTally | None = None
+        self._began_s = 0.0
+        self._ended_s = 0.0
         self._finished = asyncio.Event()
         self._finished.set()
         self._answer: asyncio.Future[Answer] | None = None
@@ -66,6 +77,21 @@ class RunbookDriver:
     def title(self) -> str:
         """The title of the runbook; empty if none was started."""
         return self.run.progress.runbook.table.title if self.run is not None else ""
+
+    @property
+    def has_paused(self) -> bool:
+        """Whether the run has reached the pause that the operator asked for."""
+        return self.run is not None and self.run.paused and bool(self.events) and self.events[0][1].kind == "paused"
+
+    @property
+    def elapsed_s(self) -> float:
+        """The duration of the run in this console."""
+        return (time.monotonic() if self.is_active else self._ended_s) - self._began_s
+
+    @property
+    def client_summary(self) -> str:
+        """What clients got in that time, up to the newest stage; empty if there is nothing to report."""
+        return self._clients.summary if self._clients else ""
 
     def get_duration_s(self, key: str) -> float | None:
         """Duration of a stage so far, in seconds; None if it was not started in this console."""
@@ -95,6 +121,9 @@ class RunbookDriver:
         self.requested_end = ""
         for collection in (self.events, self._started_s, self._durations_s):
             collection.clear()
+        self.is_resumed = bool(run.progress.reached_stages)
+        self._clients = ClientTally(read_service(self._get_snapshot()))
+        self._began_s = time.monotonic()
         self._finished.clear()
         self._owner.run_worker(self._run_to_end(run), name="runbook")
 
@@ -102,6 +131,7 @@ class RunbookDriver:
         """Wait for the operator's answer to a question of the runbook."""
         if self.requested_end in question.choices:
             return Answer(choice=self.requested_end)
+        self._enter_stage(question.task, restart=False)
         self.question = question
         self._answer = asyncio.get_running_loop().create_future()
         self.change_signal.publish(self)
@@ -141,6 +171,7 @@ class RunbookDriver:
         except Exception as crash:  # noqa: BLE001 - the operator must see a crash
             self.problem = clean(f"internal error: {describe_error(crash)}", limit=400)
         finally:
+            self._ended_s = time.monotonic()
             self._finished.set()
         self.change_signal.publish(self)
 
@@ -155,7 +186,16 @@ class RunbookDriver:
                 self._durations_s[event.task.key] = self.get_duration_s(event.task.key) or 0.0
         if event.kind == "plan":
             self.plan = event.plan
+            self.change_run_id = ""
+        if event.action_event is not None:
+            self.change_run_id = event.action_event.run_id
+        self._count_clients(event)
         self.change_signal.publish(self)
+
+    def _count_clients(self, event: RunbookEvent) -> None:
+        change = event.action_event.client_impact if event.action_event else None
+        if self._clients and (change or event.kind in ("stage", "problem", "stopped", "finished")):
+            self._clients.add_period(read_service(self._get_snapshot()), change)
 
     def _enter_stage(self, task: StageTask, restart: bool) -> None:
         if restart or self.task is None or task.key != self.task.key:

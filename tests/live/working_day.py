@@ -13,6 +13,7 @@ from console.tui.widgets.fields import CONFIRM_DELAY_S
 from tests.live.terminal import COLUMNS, ROWS, Terminal
 
 ENTER, TAB, SHIFT_TAB, ESCAPE = "\r", "\t", "\x1b[Z", "\x1b"
+CTRL_O = "\x0f"
 REASON = "routine"
 RUN_TIMEOUT_S = 300.0
 STEADY_S = 8.0
@@ -20,7 +21,7 @@ KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
 DASHBOARD = r"\A Watchkeeper "
 RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
-RUNBOOK_PROBLEM = r"INPUT NEEDED|Yes, continue"
+RUNBOOK_PROBLEM = r"Choose how to continue|to choose|Yes, continue"
 
 
 class Console(Terminal):
@@ -95,9 +96,9 @@ class Console(Terminal):
         with self._record_change("rolling-patch"):
             self._enter_command("runbook rolling-patch")
             self._fill_in("reason", REASON)
-            self.type(SHIFT_TAB)
+            self.type(CTRL_O + TAB * 4)
             self._fill_in("balancers", "all")
-            self.wait_for("(?s)LARGEST IMPACT.*To start.*balancers=all")
+            self.wait_for("(?s)at worst.*To start.*balancers=all")
             self._record_plan("rolling-patch")
             self.type(ENTER)
             self._press_button("Cancel +Start")
@@ -148,12 +149,12 @@ class Console(Terminal):
         self.type(ENTER)
 
     def _fill_in(self, field: str, text: str) -> None:
-        self.wait_for(rf"\n +{field}(?=  )", bold=True)
+        self.wait_for(rf"[\n│] +{field}(?=  )", bold=True)
         self._type_into(field, text)
 
     def _type_into(self, field: str, text: str) -> None:
         self.type(text)
-        self.wait_for(rf"\n +{field} +{re.escape(text)}")
+        self.wait_for(rf"[\n│] +{field} +{re.escape(text)}")
 
     def _press_button(self, pattern: str) -> None:
         """A field or button is bold when it has the focus."""
@@ -199,7 +200,6 @@ class Console(Terminal):
         verb, node = stage.split(maxsplit=1)
         if verb == "patch":
             self.read_during(patch, node)
-            self.type(SHIFT_TAB)
             self._press_button("Done, continue")
             return
         self._record_plan(stage)
@@ -221,12 +221,11 @@ class Console(Terminal):
     def _confirm_stage(self) -> None:
         if "Press Enter again" in self.screen:
             self._press_enter()
-        elif name := self.wait_for(r"confirm +type (\S+)|To run it: Tab.*\s+(?:Stop|Start) ")[1]:
+        elif name := self.wait_for(r"confirm +type (\S+)|To run it, press Enter")[1]:
             self._type_into("confirm", name)
             self._press_enter()
         else:
-            self.type(TAB)
-            self._press_button(r"To run it: Tab.*\s+\w")
+            self._press_button(r"(?s)To run it, press Enter.*?│ +(?:Stop|Start)")
 
     def _record_plan(self, command: str) -> None:
         self.wait_for(r"(?s)\A(?!.*not\s+read\s+yet)")  # with slow hosts, a plan is shown before their answers

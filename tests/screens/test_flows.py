@@ -41,8 +41,8 @@ FLOWS = {
         {"d b 2 enter": "● Done in"},
     ),
     "runbook": Flow(
-        {"r slash m o v e minus enter enter": "WITH A DRY RUN", "d b 2 enter O S enter": "in favour of db2"},
-        {"enter": "Not started", "tab enter": "Report: watchkeeper"},
+        {"r slash m o v e minus enter enter": "When to use it", "d b 2 enter O S enter": "at worst"},
+        {"enter": "Not started", "ctrl+e enter": "Report: watchkeeper"},
     ),
 }
 SCREENS = [f"flow-{name}-{picture}" for name in FLOWS for picture in ("plan", "result")]

@@ -43,7 +43,7 @@ async def test_the_screens_are_as_approved(
     app = make_console(CLUSTER, lambda _: open_site(tmp_path), tmp_path)
     async with drive(app) as driver:
         await press_keys(driver, {"r slash p a t c h enter enter": "pw3", "O S": "--reason OS"})
-        driver.app.screen.query_one("#field-only Input").value = "db1"
+        await driver.press("ctrl+o", *"db1")
         await driver.see("only=db1")
         await driver.see("in this order")
         await compare("plan")
@@ -57,7 +57,7 @@ async def test_the_screens_are_as_approved(
         await compare("reboot")
         power_on("pw1")
         await app.feed.session.refresh(*NODES_BY_MACHINE["pw1"])
-        await driver.press("shift+tab", "enter")
+        await driver.press("enter")
         await confirm(driver, "start the load balancer")
         await confirm(driver, "start the server")
         await driver.see("Report: watchkeeper")
@@ -73,4 +73,4 @@ async def wait_for_question(driver: Driver, stage: str) -> None:
 
 async def confirm(driver: Driver, stage: str) -> None:
     await wait_for_question(driver, stage)
-    await driver.press(*(driver.app.navigator.runbook_driver.question.text_to_type or ["tab"]), "enter")
+    await driver.press(*(driver.app.navigator.runbook_driver.question.text_to_type or ""), "enter")

@@ -44,7 +44,7 @@ async def start_by_keys(folder: Path, monkeypatch: pytest.MonkeyPatch, word: str
     monkeypatch.setattr(SnapshotFeed, "chart_samples", property(lambda feed: (feed.session.take_sample(),)))
     monkeypatch.setattr(Table, "_highlight_changes", lambda *_: None)
     async with drive(make_console(CLUSTER, lambda _: open_site(folder), folder)) as driver:
-        await press_keys(driver, {f"r slash {' '.join(word)} enter enter": "needs input", "Q 1": "--reason Q1"})
+        await press_keys(driver, {f"r slash {' '.join(word)} enter enter": "at worst", "Q 1": "--reason Q1"})
         await driver.press("enter", "enter")
         yield driver
 
@@ -62,13 +62,13 @@ async def compare(driver: Driver, gallery: Gallery, stage: str, name: str) -> No
 async def test_the_downtime(as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with start_by_keys(tmp_path, monkeypatch, "downtime") as driver:
         await wait_for_question(driver, "backup")
-        await driver.press("shift+tab", "enter")
+        await driver.press("enter")
         await wait_for_question(driver, "confirm the downtime")
         await driver.press("enter")  # not enough
         await compare(driver, as_approved, "confirm the downtime", "flow-downtime-consent")
         await confirm(driver, "confirm the downtime")
         await compare(driver, as_approved, "stop the background tasks", "flow-downtime-tasks")
-        await driver.press("shift+tab", "enter")
+        await driver.press("enter")
         await compare(driver, as_approved, "last backup", "flow-downtime-backup")
         assert list_ready_servers() == []
         world(CLUSTER).reload("lb1")
@@ -80,5 +80,5 @@ async def test_the_renewal(as_approved: Gallery, tmp_path: Path, monkeypatch: py
     async with start_by_keys(tmp_path, monkeypatch, "renew") as driver:
         await wait_for_question(driver, "install the files")
         install("lb2", "wrong")
-        await driver.press("shift+tab", "enter")
+        await driver.press("enter")
         await compare(driver, as_approved, "test the files", "flow-renewal-refused")

@@ -142,6 +142,15 @@ def asked(session: StillSession) -> dict[str, Any]:
     }
 
 
+def restarting(session: StillSession) -> dict[str, Any]:
+    run = progress("rolling-restart", targets={**TARGETS, "5": ("db2", "db3", "db1")})
+    here = task(run, "5/db2/1")
+    plan = session.make_plan("restart", "db2")
+    done = ("1", "2", "3", *(f"4/{server}/{number}" for server in TARGETS["4"] for number in (1, 2)))
+    asks = StageQuestion(kind="plan", task=here, message=plan.title, plan=plan, choices=EVERY_WAY)
+    return {"progress": run, "told": [*gone_through(run, *done), (0.0, at(run, here.key, "stage"))], "asks": asks}
+
+
 def unwinding(session: StillSession) -> dict[str, Any]:
     run = progress(
         targets=TARGETS, is_rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
@@ -237,6 +246,8 @@ def read(name: str, **fields: str) -> Callable[[Clock], Steps]:
         pilot.select_row("shelf", name)
         await pilot.press("enter")
         await pilot.pause()
+        if fields.keys() - {"reason"}:
+            await pilot.press("ctrl+o")
         for field, value in fields.items():
             pilot.app.screen.query_one(f"#field-{field} Input", Input).value = value
         screen = pilot.app.screen
@@ -294,6 +305,8 @@ SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "reading-left": (calm(), lambda _: resume),
     "running": (draining(), runs(running)),
     "asked": (calm(), runs(asked)),
+    "asked-details": (calm(), then(runs(asked), "ctrl+e")),
+    "asked-member": (calm(), runs(restarting)),
     "asked-skip": (calm(), then(runs(asked), "s")),
     "asked-stop": (calm(), then(runs(asked), "x")),
     "asked-degraded": (ONE_IN_MAINT, runs(asked)),
@@ -310,6 +323,8 @@ SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "finished": (calm(), runs(finished)),
     "stopped": (calm(), runs(stopped)),
     "reading": (calm(), read("rolling-patch", reason="kernel 6.1.115")),
+    "reading-options": (calm(), then(read("rolling-restart"), "ctrl+o")),
+    "reading-details": (calm(), then(read("rolling-restart"), "ctrl+e")),
     "reading-refused": (primary_lost(), read("rolling-patch", reason="kernel 6.1.115")),
     "reading-several": (calm(), marked("resize", "db2", "db3")),
     "reading-stops": (calm(), marked("drain", "app1", "app2", "app3")),

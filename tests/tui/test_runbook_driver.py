@@ -22,8 +22,7 @@ from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
 from console.tui.screens.text import QuestionDialog
-from console.tui.widgets.common import TextBlock
-from console.tui.widgets.fields import ConfirmInput
+from console.tui.widgets.fields import ConfirmButton, ConfirmInput
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
@@ -210,7 +209,9 @@ def kept(console: Console) -> RunbookProgress:
 async def test_a_new_question_is_visible_after_the_page_was_scrolled(tmp_path: Path) -> None:
     async with opened(tmp_path, (80, 24)) as (pilot, console, _):
         screen = await begin(pilot, console)
-        page = screen.query_one("#guided")
+        page = screen.query_one("#page")
+        await pilot.press("ctrl+e")
+        await pilot.until(lambda: page.max_scroll_y > 0)
         page.scroll_end(animate=False)
         await pilot.until(lambda: page.scroll_offset.y > 0)
         screen.query_one("#go").focus()
@@ -242,12 +243,40 @@ async def test_a_runbook_is_read_started_confirmed_answered_and_finished(tmp_pat
         )
 
 
-async def test_enter_alone_does_not_confirm_a_plan(tmp_path: Path) -> None:
+async def test_enter_confirms_a_safe_plan_and_a_question_without_tab(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         await begin(pilot, console)
+        await pilot.press("enter")
+        await pilot.see("Is app2 idle?")
+        assert "lb1: set server app/app2 weight 0" in world.command_log
+        await pilot.press("enter")
+        await pilot.until(lambda: kept(console).stage_outcomes.get("2") == "done")
+
+
+async def test_an_enter_that_arrives_together_with_the_question_confirms_nothing(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with opened(tmp_path) as (pilot, console, world):
+        await begin(pilot, console)
+        driver = console.navigator.runbook_driver
+        first = driver.question
+        monkeypatch.setattr("console.tui.widgets.fields.CONFIRM_DELAY_S", 5.0)  # this clock moves in large steps
+        await pilot.pause(5.0)
+        await pilot.press("r")
+        await pilot.until(lambda: driver.question not in (None, first))
         await pilot.press("enter", "enter")
-        assert console.navigator.runbook_driver.question is not None
+        assert console.screen.query_one("#go", ConfirmButton).was_pressed_too_soon
         assert not world.command_log
+
+
+async def test_the_details_of_a_plan_are_on_ctrl_e_and_do_not_hide_the_next_question(tmp_path: Path) -> None:
+    async with opened(tmp_path) as (pilot, console, _):
+        await begin(pilot, console)
+        assert "set server app/app2 weight 0" not in pilot.read("text")
+        await pilot.press("ctrl+e")
+        await pilot.see("set server app/app2 weight 0")
+        await pilot.press("enter")
+        await pilot.see("Is app2 idle?")
 
 
 async def test_an_empty_field_shows_its_valid_values(tmp_path: Path) -> None:
@@ -372,11 +401,11 @@ async def test_a_pause_begins_before_the_next_stage_and_lasts_until_it_is_ended(
         await pilot.press("c")
         await pilot.until(lambda: console.navigator.runbook_driver.question is not None)
         assert kept(console).current_stage == "2"
-        await pilot.until(lambda: "waiting for your answer" in pilot.read("state"))
-        assert str(console.screen.query_one("#no", Button).label) == "No, stop the runbook"
+        await pilot.until(lambda: "Waiting for your answer" in pilot.read("state"))
+        assert str(console.screen.query_one("#no", Button).label) == "No, stop"
         await pilot.press("p")
         await pilot.until(lambda: "PAUSED" in pilot.read("state"))
-        assert "waiting for your answer" not in pilot.read("state")
+        assert "Waiting for your answer" not in pilot.read("state")
 
 
 async def test_stop_asks_for_confirmation_and_the_run_can_be_resumed(tmp_path: Path) -> None:
@@ -431,7 +460,8 @@ async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
         await yes(pilot, console)
         assert console.navigator.runbook_driver.question is not None
         assert console.navigator.runbook_driver.question.task.key == "4/app1/2"
-        events = pilot.read("text").partition("EVENTS")[2]
+        await pilot.press("ctrl+e")
+        events = pilot.read("text").partition("EVENTS, NEWEST FIRST")[2].partition("COMMAND TO RESUME")[0]
         assert "● proved   step 2" in events
         assert "running" not in events
 
@@ -448,7 +478,7 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
             ),
         )
         await pilot.pause()
-        assert "roll back stage 1 for app2" in pilot.read("text")
+        assert "roll back stage 1 for app2" in pilot.read("stages")
         await pilot.press("x", "tab", "enter")
         await pilot.until(lambda: not console.navigator.runbook_driver.is_active)
         assert "Esc, then u" in " ".join(pilot.read("text").split())
@@ -456,6 +486,7 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
         await pilot.until(lambda: kept(console).id in (getattr(console.focused, "selected_key", "") or ""))
         await pilot.press("enter")
         await pilot.until(lambda: "Each rollback asks for confirmation" in pilot.read("state"))
+        await pilot.press("ctrl+e")
         assert "DRY RUN" not in pilot.read("text")
         await pilot.press("enter")
         await pilot.until(lambda: console.navigator.runbook_driver.question is not None)
@@ -555,7 +586,7 @@ async def test_a_journal_that_cannot_be_written_is_reported_and_only_ends_the_ru
         await pilot.until(lambda: not console.navigator.runbook_driver.is_active)
         await pilot.pause()
         assert "disk full" in pilot.read("state")
-        assert console.screen.query_one("#cluster").query(TextBlock)
+        assert "app2" in pilot.read_names("app")
 
 
 async def test_a_second_runbook_cannot_replace_one_that_waits_for_an_answer(tmp_path: Path) -> None:

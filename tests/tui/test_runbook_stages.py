@@ -1,21 +1,91 @@
-"""The line of one target in the progress of a runbook."""
+"""The list of a runbook's stages: its rows, and that they keep their places."""
 
 from pathlib import Path
 
-from console.tui.screens.runbooks.stages import ActiveStage, draw_progress
+import pytest
+
+from console.tui.screens.runbooks.stage_list import StageRow, draw_stage_rows
+from console.tui.screens.runbooks.stages import ActiveStage, find_next_stage, list_progress_rows
 from console.tui.widgets.styled_text import Cell
-from tests.change.memory_session import memory_session
-from tests.change.runbook.operator import Says
-from tests.change.runbook.test_rolling_patch import begun
+from tests.tui.driver import Driver
+from tests.tui.scripted import progress
+from tests.tui.test_runbook_driver import opened
+
+pytestmark = pytest.mark.thorough
+
+EXPECTED = {"4": ("app1", "app2"), "5": ("db2", "db1")}
 
 
-async def test_a_target_is_done_although_its_question_about_a_reboot_was_not_needed(tmp_path: Path) -> None:
-    async with memory_session(tmp_path) as (session, _):
-        progress = (await begun(session, Says())).progress
-    progress.targets["4"] = ("app1", "app2")
+def test_a_target_is_done_although_its_question_about_a_reboot_was_not_needed() -> None:
+    run = progress(targets={"4": ("app1", "app2")})
     for number in range(1, 7):
-        progress.stage_outcomes[f"4/app1/{number}"] = "left out" if number == 3 else "done"
-        progress.stage_outcomes[f"4/app2/{number}"] = "left out"
-    active = ActiveStage("", Cell(""), lambda keys: f"{10 * len(keys)} s", is_waiting_for_operator=False)
-    lines = [" ".join(line.plain.split()) for line in draw_progress(progress, active, 80)]
-    assert lines[4:6] == ["● done 50 s app1", "○ omitted app2"]
+        run.stage_outcomes[f"4/app1/{number}"] = "left out" if number == 3 else "done"
+        run.stage_outcomes[f"4/app2/{number}"] = "left out"
+    rows = list_progress_rows(run, {}, ActiveStage("", Cell(""), lambda keys: f"{10 * len(keys)} s"))
+    assert [(row.name, row.status.text) for row in rows[4:6]] == [("app1", "● 50 s"), ("app2", "○ omitted")]
+
+
+@pytest.mark.parametrize(
+    ("key", "title"),
+    [("3", "stop app1"), ("4/app1/1", "patch app1"), ("4/app2/6", "stop db2"), ("6", ""), ("back/4/app1/1/app1", "")],
+)
+def test_the_next_stage_is_known_before_its_targets_are_chosen(key: str, title: str) -> None:
+    assert find_next_stage(progress(), EXPECTED, key) == title
+
+
+@pytest.mark.parametrize("height", [6, 14, 18])
+def test_a_long_list_always_shows_the_current_row_and_its_neighbours(height: int) -> None:
+    names = [f"app{number:02}" for number in range(40)]
+    for index, current in enumerate(names):
+        rows = [StageRow("", name, Cell("·"), is_current=name == current) for name in names]
+        lines = [line.plain for line in draw_stage_rows(rows, 28, height)]
+        assert len(lines) == height
+        assert all(name in "".join(lines) for name in names[max(0, index - 1) : index + 2]), lines
+        hidden = sum(int(line.split()[0]) for line in lines if " more " in line)
+        assert hidden + sum("app" in line for line in lines) == len(names)
+
+
+def test_a_wide_name_keeps_the_remarks_aligned() -> None:
+    rows = [StageRow("", name, Cell("● 14 s")) for name in ("app1", "東京1")]
+    assert [line.cell_length for line in draw_stage_rows(rows, 28, 10)] == [27, 27]
+
+
+def locate_stages(pilot: Driver) -> dict[str, tuple[int, int]]:
+    """Where the terminal shows some names in the list of stages."""
+    frame = pilot.app.screen.query_one("#stages").region
+    lines = [line[: frame.right] for line in pilot.lines]
+    return {
+        name: next((y, line.index(name)) for y, line in enumerate(lines) if y > frame.y and name in line)
+        for name in ("every app server serves", "app1", "app3", "secondaries first", "db1", "no critical findings")
+    }
+
+
+@pytest.mark.virtual_time(step_s=0.25)
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("size", [(80, 24), (120, 40)])
+async def test_no_stage_moves_from_the_preview_to_the_result(tmp_path: Path, size: tuple[int, int]) -> None:
+    async with opened(tmp_path, size) as (pilot, console, _):
+        driver = console.navigator.runbook_driver
+        await pilot.press("r")
+        pilot.select_row("shelf", "rolling-restart")
+        await pilot.press("enter")
+        await pilot.see("at worst: can still lose 1 server; cannot lose another member")
+        await pilot.pause()
+        places = locate_stages(pilot)
+        await pilot.press("x", "enter", "enter")
+        await pilot.until(lambda: driver.is_active and console.screen.key_scope == "guided")
+        await pilot.pause()
+        frame = console.screen.query_one("#stages").region
+        asked = []
+        while driver.is_active:
+            assert (locate_stages(pilot), console.screen.query_one("#stages").region) == (places, frame)
+            if (question := driver.question) and question not in asked:
+                await pilot.pause(1.0)
+                assert ("Primary" in pilot.read("text")) is (question.task.target == "db1"), pilot.read("text")
+                asked.append(question)
+                await pilot.press(*question.text_to_type or "", "enter")
+            await pilot.pause(0.25)
+        await pilot.see("DONE in")
+        assert [question.task.target for question in asked] == ["app1", "app2", "app3", "db2", "db3", "db1"]
+        assert locate_stages(pilot) == places
+        assert "writes paused for" in pilot.words.lower()

@@ -231,10 +231,10 @@ def test_a_runbook_with_an_open_question_is_stopped_before_the_console_ends_and_
     )
     press(terminal, b"r", b"failover-drill")
     press(terminal, b"\x1b[B" * 3, b"The Primary steps down")  # three rows down
-    press(terminal, b"\r", b"needs input")
+    press(terminal, b"\r", b"BEFORE YOU START")
     terminal.press(b"a drill")  # the focus is in the reason
     terminal.read(0.5)
-    press_until(terminal, b"\r", b"waiting for your answer")
+    press_until(terminal, b"\r", b"Waiting for your answer")
     terminal.process.send_signal(number)
     assert ended(terminal) == code
     journal = Journal.open(state, "w", read_only=True)

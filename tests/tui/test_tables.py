@@ -127,6 +127,7 @@ async def test_an_action_applies_to_all_marked_rows_and_shows_their_combined_imp
         screen = pilot.app.screen
         assert isinstance(screen, RunbookPreviewScreen)
         await pilot.until(lambda: not screen.dry_run_pending)
+        await pilot.press("ctrl+e")
         text = " ".join(pilot.read("text").split())
         assert "Drain app1: 2 of 3 application servers stay in service" in text
         assert "Drain app2: 1 of 3 application servers stays in service; no more can be lost" in text

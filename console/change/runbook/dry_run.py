@@ -49,6 +49,8 @@ class DryRunStage(Immutable, kw_only=True):
     """If it is not reached: the plan that it would have once the refusals before it are corrected."""
     remaining_changes: tuple[str, ...] = ()
     """If it would be refused: the changes of earlier stages that stay in effect when the runbook stops here."""
+    reboot_risks: str = ""
+    """What may not come back after the reboot to which it leads; also a part of the message."""
     is_for_machine: bool = False
     election_count: int = 0
     leaves_takeover: bool = False
@@ -139,6 +141,17 @@ def predict_machines(
     return {task.target: task.machine_nodes for task in list_tasks(runbook, values, snapshot) if task.machine_nodes}
 
 
+def predict_targets(
+    runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot
+) -> dict[str, tuple[str, ...]]:
+    """The targets of each `each` by its key, if they were chosen now."""
+    return {
+        str(number): select_nodes(snapshot, stage.each, *stage.fill_target_lists(values))
+        for number, stage in list_stages(runbook, values)
+        if stage.each
+    }
+
+
 def list_tasks(runbook: Runbook, values: Mapping[str, ParameterValue], snapshot: Snapshot) -> Iterator[StageTask]:
     """The tasks of a new run, if all its targets were chosen now."""
     for number, stage in list_stages(runbook, values):
@@ -218,7 +231,7 @@ def _predict_with_reboot(
         if refusal and result.status != "refused":
             yield replace(result, status="refused", message=refusal), after
         elif risks and task.stage.manual and result.status == "asked":
-            yield replace(result, message=f"{risks}\n{result.message}"), after
+            yield replace(result, message=f"{risks}\n{result.message}", reboot_risks=risks), after
         else:
             yield result, after
 

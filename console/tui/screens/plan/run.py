@@ -34,7 +34,6 @@ from console.tui.widgets.symbols import CELL_BY_EVENT_KIND
 from console.values.outcome import Outcome
 from console.values.times import format_time_of_day
 
-WAITING_CELL = Cell("· waiting", styles.MUTED)
 RECOVERY_HINT = "To resume or end this run: Esc, then u"
 NEXT_STEP_HEIGHT = 5
 RUNNING_HINT = "Esc closes this screen; the change continues"

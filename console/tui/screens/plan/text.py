@@ -4,16 +4,15 @@ from collections.abc import Iterable
 
 from textual.content import Content
 
-from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.impact import Impact
 from console.presentation.impact import present_impact_table
 from console.presentation.lines import Line
-from console.presentation.plans import describe_risk, present_notes, present_plan, present_verdict
+from console.presentation.plans import present_notes, present_plan, present_verdict
 from console.presentation.rows import Row, make_note_row
 from console.tui.widgets import styles
 from console.tui.widgets.rows import draw_rows, draw_sections
-from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph, draw_warning
+from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph
 from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL, format_status
 
 
@@ -22,14 +21,6 @@ def draw_lines(lines: Iterable[Line], margin: str = "") -> list[Content]:
     return [
         draw_line(margin, *(Cell(text, SYMBOL_BY_STATUS_LEVEL[level].style) for text, level in line)) for line in lines
     ]
-
-
-def draw_confirm_hint(required: RequiredConfirmation, width: int) -> Content:
-    """The risk of a runbook's plan, and how to confirm it."""
-    if required.text_to_type is None:
-        hint = f"Not started. To run it: Tab to [{required.plan.title}], then Enter."
-        return draw_paragraph(" ", hint, width, styles.MUTED)
-    return draw_warning(f"{describe_risk(required)} To run it, type {required.text_to_type}.".strip(), width)
 
 
 def draw_plan(plan: Plan, width: int) -> list[Content]:

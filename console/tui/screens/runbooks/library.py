@@ -25,12 +25,13 @@ from console.tui.screens.title import compose_header
 from console.tui.view import View, get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
-from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import Cell, draw_problem, draw_warning
-from console.tui.widgets.table import HEADER_HEIGHT, Table
+from console.tui.widgets.rows import draw_rows, draw_sections
+from console.tui.widgets.styled_text import Cell, draw_line, draw_problem, draw_warning
+from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Row, TableData
 
-MIN_DESCRIPTION_HEIGHT = 6
+MIN_DESCRIPTION_HEIGHT = 8
+MIN_TABLE_HEIGHT = 5
 
 
 class RunbooksScreen(View[None]):
@@ -53,9 +54,9 @@ class RunbooksScreen(View[None]):
         """Approvals, unfinished runs, runbooks, and the description of the selected row."""
         yield from compose_header(self._feed, "Runbooks")
         yield TextBlock(self._draw_unfinished, id="left")
-        yield Table(id="approvals")
-        yield Table(id="shelf")
-        with VerticalScroll(id="about", can_focus=False):
+        yield Table(id="approvals").add_class("framed")
+        yield Table(id="shelf").add_class("framed")
+        with VerticalScroll(id="about", classes="framed", can_focus=False):
             yield TextBlock(self._draw_description, id="whole")
         yield from self.compose_footer()
 
@@ -165,10 +166,10 @@ class RunbooksScreen(View[None]):
         requests = self.query_one("#approvals", Table)
         requests.display = bool(approvals)
         requests.show(TableData("WAITING FOR APPROVAL", summary, lists.APPROVAL_COLUMNS, approvals))
-        requests.styles.height = requests.full_height + 1
+        requests.styles.height = requests.full_height
         self.query_one("#left").display = bool(self._unfinished)
-        room = self.size.height - 4 - (requests.full_height + 1 if approvals else 0)
-        table.styles.height = max(HEADER_HEIGHT + 2, min(table.full_height, room - MIN_DESCRIPTION_HEIGHT))
+        room = self.size.height - 4 - (requests.full_height if approvals else 0)
+        table.styles.height = max(MIN_TABLE_HEIGHT, min(table.full_height, room - MIN_DESCRIPTION_HEIGHT))
         redraw_text_blocks(self, "left", "whole")
         self.query_one(KeyBar).redraw()
 
@@ -179,4 +180,8 @@ class RunbooksScreen(View[None]):
     def _draw_description(self, width: int) -> list[Content]:
         lines = [draw_problem(self._problem, width)] if self._problem else []
         chosen = self._selected if self.is_mounted else None
-        return [*lines, *draw_sections(lists.describe_selected_row(chosen) if chosen else (), width)]
+        if chosen is None:
+            return lines
+        (title, rows), *others = lists.describe_selected_row(chosen)
+        self.query_one("#about").border_title = draw_line(Cell(title, styles.BOLD))
+        return [*lines, *draw_rows(rows, width - 1, indent=1), *draw_sections(others, width - 1)]

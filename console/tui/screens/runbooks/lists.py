@@ -62,11 +62,11 @@ def make_approval_cells(request: Approval) -> tuple[Cell, ...]:
 
 
 def describe_selected_row(choice: Runbook | InvalidRunbook | Approval) -> list[Section]:
-    """The description of the selected row."""
+    """The description of the selected row; the first title is that of its frame."""
     if isinstance(choice, InvalidRunbook):
         return [Section("Invalid runbook", [Row("", choice.error)])]
     if isinstance(choice, Runbook):
         stages = [row._replace(details=()) for row in present_stages(choice.table.stages, {}, {})]
-        return [Section("Purpose", present_purpose(choice)), Section("Stages", stages)]
+        return [Section(choice.table.title, present_purpose(choice)), Section("Stages", stages)]
     reason = Row("reason", choice.reason or "no reason given")
     return [Section("Approval requested", [Row("", f"{choice.says}, requested by {choice.owner}"), reason])]

@@ -7,16 +7,18 @@ from typing import ClassVar
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical, VerticalScroll
 from textual.content import Content
+from textual.widget import Widget
 from textual.widgets import Button, Input
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.context import describe_running_runbook
-from console.change.runbook.dry_run import DryRunStage
+from console.change.runbook.dry_run import DryRunStage, predict_targets
 from console.change.runbook.library import adapt_to_site
 from console.change.runbook.new_hosts import find_adding_action
 from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.selectors import SELECTOR_BY_PARAMETER_TYPE
 from console.change.values.action import ParameterValue
 from console.presentation.change_marks import mark_targets
 from console.presentation.field_names import name_fields_in_stages
@@ -27,14 +29,15 @@ from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import CONFIRM_FIELD_NAME, Form, compose_field, draw_confirm_prompt
 from console.tui.screens.new_host import NewHostDialog
-from console.tui.screens.plan.layout import ChangeLayout
+from console.tui.screens.runbooks.layout import RunbookLayout
 from console.tui.screens.runbooks.preview_text import (
     DryRunRefusal,
     describe_duration,
     draw_dry_run,
-    draw_overview,
     draw_parameter_hint,
+    draw_summary,
 )
+from console.tui.screens.runbooks.stages import STOPPED_CELL, ActiveStage, list_dry_run_rows, list_progress_rows
 from console.tui.screens.title import compose_header
 from console.tui.screens.too_small import is_terminal_large_enough
 from console.tui.view import get_navigator
@@ -67,7 +70,9 @@ class RunbookPreviewScreen(Form[None]):
         """`values` and `reason` are proposals for the form."""
         super().__init__()
         self._feed = feed
-        self._change_layout = ChangeLayout(feed, self._compose_change)
+        self._page = VerticalScroll(TextBlock(self._draw_page, id="text"), id="page", can_focus=True)
+        self._runbook_layout = RunbookLayout(feed, self._page)
+        self._shows_details = False
         self._runbook = runbook if resumed_run else adapt_to_site(runbook, feed.session.snapshot)
         self._resumed = resumed_run
         """The run to resume; None for a new run."""
@@ -90,13 +95,11 @@ class RunbookPreviewScreen(Form[None]):
 
     def compose(self) -> ComposeResult:
         yield from compose_header(self._feed, self._runbook.table.title, self._resumed.id if self._resumed else "")
-        yield self._change_layout
+        yield self._runbook_layout
+        yield from self._compose_form()
         yield KeyBar("reading")
 
-    def _compose_change(self) -> ComposeResult:
-        """The description, then the form."""
-        with VerticalScroll(id="page", can_focus=True):
-            yield TextBlock(self._draw_page, id="text")
+    def _compose_form(self) -> ComposeResult:
         with Vertical(id="form"):
             yield TextBlock(self._draw_status, id="state")
             if self._resumed is None:
@@ -113,6 +116,9 @@ class RunbookPreviewScreen(Form[None]):
     def on_mount(self) -> None:
         """Start a dry run, and go to the first field to fill in; a run to resume needs only its button."""
         self.query_one("#stops-early").display = False
+        for parameter in self._runbook.table.parameters if self._resumed is None else ():
+            self.query_one(f"#field-{parameter.name}").display = not self._is_option(parameter)
+        self.screen_layout_refresh_signal.subscribe(self, lambda _: self.query_one(KeyBar).redraw())
         self.action_reload()
         self._feed.change_signal.subscribe(self, lambda _: self._show_cluster())
         self.set_interval(DRY_RUN_RETRY_INTERVAL_S, self._retry_dry_run)
@@ -133,6 +139,41 @@ class RunbookPreviewScreen(Form[None]):
         elif event.value != str(self._values.get(name, "")):
             self._values[name] = event.value
             self.action_reload()
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        """Offer options and pages only if there are any."""
+        if action == "show_options":
+            return bool(self._folded_fields)
+        if action == "scroll_pages":
+            return self._page.max_scroll_y > 0
+        return super().check_action(action, parameters)
+
+    def action_toggle_details(self) -> None:
+        self._shows_details = not self._shows_details
+        self._page.scroll_home(animate=False)
+        self._show()
+
+    def action_show_options(self) -> None:
+        """They stay visible from now on: a value that is part of the run must not be hidden."""
+        for field in reversed(self._folded_fields.values()):
+            field.display = True
+            self.set_focus(field.query_one(Input))
+        self._show()
+
+    def _is_option(self, parameter: ParameterTable) -> bool:
+        """Whether the runbook can start without a look at this field. An action on marked rows has few stages."""
+        alternatives = {
+            name for p in self._runbook.table.parameters if p.required_unless for name in (p.name, *p.required_unless)
+        }
+        is_subject = parameter.name in alternatives or parameter.type in SELECTOR_BY_PARAMETER_TYPE
+        has_default = parameter.default is not None and self._values.get(parameter.name) == parameter.default
+        return has_default and not (is_subject or is_batch_runbook(self._runbook) or self._find_error(parameter))
+
+    @property
+    def _folded_fields(self) -> dict[str, Widget]:
+        """By the name of their parameter."""
+        names = (parameter.name for parameter in self._runbook.table.parameters)
+        return {name: field for name in names for field in self.query(f"#field-{name}") if not field.display}
 
     @property
     def manual_topic(self) -> str:
@@ -279,7 +320,9 @@ class RunbookPreviewScreen(Form[None]):
         if not self.is_attached:
             return
         self._show_cluster()
+        self._show_stages()
         redraw_text_blocks(self, "text", "state", "same")
+        self.query_one(KeyBar).redraw()
         button = self.query_one("#go", Button)
         stop = self._early_stop
         button.display = not self._refusal and not (stop and stop.first_stage_has_no_plan)
@@ -296,23 +339,37 @@ class RunbookPreviewScreen(Form[None]):
 
     def _show_cluster(self) -> None:
         plans = (stage.plan for stage in self._dry_stages or () if stage.plan and stage.status == "ok")
-        self._change_layout.show(self._runbook.table.title, mark_targets(*plans))
+        self._runbook_layout.show_cluster(mark_targets(*plans))
+
+    def _show_stages(self) -> None:
+        targets = predict_targets(self._runbook, self._values, self._feed.session.snapshot)
+        if self._resumed is None:
+            rows = list_dry_run_rows(self._runbook, self._values, targets, self._dry_stages or ())
+        else:
+            rows = list_progress_rows(
+                self._resumed, targets, ActiveStage(self._resumed.current_stage, STOPPED_CELL, lambda _: "")
+            )
+        self._runbook_layout.stages.show_rows(rows)
+        options = f"options: {', '.join(self._folded_fields)}" if self._folded_fields else ""
+        self._runbook_layout.show_titles(
+            "DETAILS" if self._shows_details else f"BEFORE YOU {self._verb.upper()}", options
+        )
 
     def _draw_page(self, full_width: int) -> list[Content]:
-        width = full_width - 1  # text next to the scrollbar is hard to read
-        lines = draw_overview(self._runbook, self._estimate, self._resumed, width)
-        if self._machine_rows:
-            lines += draw_sections([Section("Machines, in this order", self._machine_rows)], width)
-        limits = present_limits(self._runbook)
-        if not self._is_rollback:
-            stages = None if self.dry_run_pending else self._dry_stages or ()
-            lines += draw_dry_run(self._runbook, self._values, stages, width)
-        return [
-            *lines,
-            *draw_sections([Section("When to use it", limits)] if limits else [], width),
-            draw_heading("EQUIVALENT COMMAND", width),
-            shell.draw_wrapped_command(self.clipboard_text, width),
-        ]
+        width = full_width - 1  # text next to the frame is hard to read
+        stages = None if self.dry_run_pending else self._dry_stages or ()
+        if self._shows_details:
+            dry_run = [] if self._is_rollback else draw_dry_run(self._runbook, self._values, stages, width)
+            command = shell.draw_wrapped_command(self.clipboard_text, width)
+            return [*dry_run, draw_heading("EQUIVALENT COMMAND", width), command]
+        lines = draw_summary(self._runbook, "" if self._resumed else self._estimate, stages, width)
+        sections = (
+            Section("Machines, in this order", self._machine_rows),
+            Section("When to use it", present_limits(self._runbook)),
+        )
+        for section in sections:
+            lines += [Content(""), *draw_sections([section], width)] if section.rows else []
+        return lines
 
     def _draw_status(self, width: int) -> list[Content]:
         if problem := self._refusal or self._dry_run_error:

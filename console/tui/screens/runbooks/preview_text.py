@@ -10,27 +10,39 @@ from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage, combine_impacts, count_elections
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.progress import RunbookProgress
 from console.change.values.action import ParameterValue
-from console.presentation.plans import present_impact
-from console.presentation.rows import Row, make_labelled_rows
-from console.presentation.runbooks import group_dry_run_results, present_stages
+from console.presentation.impact import present_impact_table
+from console.presentation.rows import make_labelled_rows
+from console.presentation.runbooks import (
+    group_dry_run_results,
+    list_dry_run_warnings,
+    present_stages,
+    present_worst_moment,
+)
 from console.session import Session
-from console.tui.screens.plan.text import draw_impact
-from console.tui.screens.runbooks.stages import draw_progress
+from console.tui.screens.plan.text import draw_lines
 from console.tui.widgets import styles
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_note, draw_paragraph, draw_warning
+from console.tui.widgets.symbols import format_status
 from console.values.immutable import Immutable
 
 MAX_LISTED_CHANGES = 4
 
 
-def draw_overview(runbook: Runbook, duration: str, progress: RunbookProgress | None, width: int) -> list[Content]:
-    """The purpose and the expected duration; of a run to resume, its progress instead."""
-    if progress is not None:
-        return [draw_heading("PROGRESS", width), *draw_progress(progress, None, width)]
-    return draw_rows([Row("", runbook.table.purpose), *make_labelled_rows({"duration": duration})], width)
+def draw_summary(runbook: Runbook, duration: str, stages: Sequence[DryRunStage] | None, width: int) -> list[Content]:
+    """The purpose, the worst moment of the run, and the warnings; `stages` is None while the dry run is in progress."""
+    lines = [draw_paragraph(" ", runbook.table.purpose, width), Content("")]
+    if stages is None:
+        return [*lines, draw_line(Cell(" dry run in progress…", styles.CHANGING))]
+    if worst := present_worst_moment(stages):
+        status = format_status(worst.status)
+        label = Cell(f" {status.text.upper()}  ", status.style)
+        lines.append(draw_paragraph(label, worst.value, width, styles.BOLD, indent=3))
+    elections = count_elections(stages)
+    facts = {"elections": f"{elections} expected" if elections else "", "duration": duration}
+    lines += draw_rows(make_labelled_rows(facts), width, indent=3)
+    return [*lines, *(draw_warning(text, width) for text in list_dry_run_warnings(stages))]
 
 
 def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, ParameterValue]) -> str:
@@ -50,10 +62,7 @@ def draw_dry_run(
     lines: list[Content] = []
     if impact := combine_impacts(stages or ()):
         lines.append(draw_heading("LARGEST IMPACT DURING THE RUN", width))
-        warned = any(stage.has_warnings for stage in stages or ())
-        lines += draw_impact(impact, present_impact(impact, has_warnings=warned), width, "at worst")
-    if elections := count_elections(stages or ()):
-        lines += draw_rows([Row("elections", f"{elections} expected")], width)
+        lines += draw_lines(present_impact_table(impact, "at worst", width))
     lines.append(draw_heading("STAGES, WITH A DRY RUN", width))
     if stages is None:
         lines.append(draw_line(Cell("  dry run in progress…", styles.CHANGING)))

@@ -3,6 +3,7 @@
 from typing import ClassVar
 
 from textual.app import ComposeResult
+from textual.binding import Binding, BindingType
 from textual.containers import Horizontal, Vertical, VerticalScroll
 from textual.content import Content
 from textual.events import Key
@@ -10,10 +11,12 @@ from textual.screen import Screen
 from textual.widgets import Button, Input
 
 from console.change.engine.run import Confirmation
+from console.change.runbook.dry_run import predict_targets
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
 from console.presentation.card import present_card
 from console.presentation.change_marks import ANY_TIER, ChangeMarks, MarkedRow, mark_targets
+from console.presentation.lines import drop_blank_lines
 from console.tui.commands import COMMANDS_BY_ID, make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import compose_field, draw_confirm_prompt
@@ -21,19 +24,25 @@ from console.tui.keymap import get_keymap
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard.card import draw_card
-from console.tui.screens.dashboard.screen import WIDE_LAYOUT_MIN_WIDTH
 from console.tui.screens.dashboard.text import draw_events_panel
-from console.tui.screens.plan.layout import ChangeLayout
-from console.tui.screens.runbooks.stages import draw_progress
-from console.tui.screens.runbooks.text import draw_evidence, draw_stage, draw_status, get_active_stage
+from console.tui.screens.runbooks.layout import RunbookLayout
+from console.tui.screens.runbooks.stages import find_next_stage, list_progress_rows
+from console.tui.screens.runbooks.status import draw_run_keys, draw_status
+from console.tui.screens.runbooks.text import (
+    BLANK_LINE,
+    describe_page,
+    draw_clients_so_far,
+    draw_details,
+    draw_stage,
+    get_active_stage,
+)
 from console.tui.screens.text import QuestionDialog
-from console.tui.screens.title import draw_title
+from console.tui.screens.title import compose_header
 from console.tui.screens.too_small import is_terminal_large_enough
-from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.fields import ConfirmButton, ConfirmInput, ignore_keys_typed_ahead
 from console.tui.widgets.panel import draw_with_heading
-from console.tui.widgets.styled_text import draw_heading
+from console.tui.widgets.styled_text import format_duration
 
 MAX_CARD_LINES = 9
 MAX_EVENT_LINES = 14
@@ -46,6 +55,11 @@ CONFIRM_QUESTIONS: dict[OperatorChoice, tuple[str, str]] = {
     ),
 }
 """The question before each action, and the label of its button."""
+SCROLL_BINDINGS: list[BindingType] = [
+    Binding("up", "app.scroll_page(-1)", show=False),
+    Binding("down", "app.scroll_page(1)", show=False),
+]
+"""The button has the focus, so the page does not get these keys itself."""
 
 
 class StageConfirmInput(ConfirmInput):
@@ -65,50 +79,57 @@ class StageConfirmInput(ConfirmInput):
 class RunbookRunScreen(Screen[None]):
     """Follows a runbook and sends the answers; closing this screen does not stop it."""
 
-    BINDINGS = make_bindings("guided") + make_finder_bindings()
-    AUTO_FOCUS = ""  # focus would scroll the page; it gets the focus with each question
+    BINDINGS = make_bindings("guided") + make_finder_bindings() + SCROLL_BINDINGS
+    AUTO_FOCUS = ""  # each question sets the focus
     key_scope: ClassVar[str] = "guided"
 
     def __init__(self, feed: SnapshotFeed, driver: RunbookDriver) -> None:
         super().__init__()
         self._feed = feed
-        self._change_layout = ChangeLayout(feed, self._compose_change)
         self._driver = driver
         self._question: StageQuestion | None = None
         """The question that the form shows."""
         self._stale_reason = ""
         """Why the plan to confirm must be made again; empty when it is current."""
+        self._shows_details = False
+        self._expected_targets: dict[str, tuple[str, ...]] = {}
+        """Predicted once: the rows must not follow the states through which the run takes the nodes."""
+        if driver.run is not None:
+            progress = driver.run.progress
+            self._expected_targets = predict_targets(progress.runbook, progress.parameter_values, feed.session.snapshot)
+        self._page = VerticalScroll(TextBlock(self._draw_page, id="text"), id="page", can_focus=True)
+        self._runbook_layout = RunbookLayout(feed, self._page, self._make_form())
 
     def compose(self) -> ComposeResult:
-        yield TextBlock(self._draw_title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
-        yield self._change_layout
+        yield from compose_header(
+            self._feed, self._driver.title, self._driver.run.progress.id if self._driver.run else ""
+        )
+        yield self._runbook_layout
         yield KeyBar("guided")
 
-    def _compose_change(self) -> ComposeResult:
-        """The runbook, the card and the events of the cluster, and the answer."""
-        with VerticalScroll(id="guided", can_focus=False):
-            with Vertical(id="runbook"), VerticalScroll(id="page", can_focus=True):
-                yield TextBlock(self._draw_page, id="text")
-            with Vertical(id="cluster"):
-                yield TextBlock(self._draw_findings, id="found")
-        with Vertical(id="form"):
-            yield TextBlock(lambda width: draw_status(self, self._driver, self._stale_reason, width), id="state")
-            yield from compose_field("confirm", StageConfirmInput(name="confirm", compact=True), ())
-            with Horizontal(id="buttons"):
-                yield Button("No, stop the runbook", id="no", compact=True)
-                yield ConfirmButton("Yes, continue", id="go", compact=True)
+    def _make_form(self) -> Vertical:
+        return Vertical(
+            TextBlock(lambda width: draw_status(self, self._driver, self._stale_reason, width), id="state"),
+            *compose_field("confirm", StageConfirmInput(name="confirm", compact=True), ()),
+            Horizontal(
+                Button("No, stop", id="no", compact=True),
+                ConfirmButton("Yes, continue", id="go", compact=True),
+                id="buttons",
+            ),
+            id="form",
+        )
 
     def on_mount(self) -> None:
-        self.set_class(self.app.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide")
         self._driver.change_signal.subscribe(self, lambda _: self._show())
         self._feed.change_signal.subscribe(self, lambda _: self._show())
+        self.screen_layout_refresh_signal.subscribe(self, self._fit_page)
+        self.watch(self, "focused", self._show_keys, init=False)
         self._reset_form()
         self._show()
 
-    def on_resize(self) -> None:
-        self.set_class(self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide")
-        self._show()
+    def on_screen_resume(self) -> None:
+        """A second Enter that was meant for a dialog must not confirm the stage below it."""
+        ignore_keys_typed_ahead(self)
 
     @property
     def manual_topic(self) -> str:
@@ -128,6 +149,10 @@ class RunbookRunScreen(Screen[None]):
                 return question.kind == "problem" or choice != CONTINUE_CHOICE
             can_end = choice == "stop" or (choice == "unwind" and run is not None and not run.progress.is_rolling_back)
             return active and not self._driver.requested_end and can_end
+        if action == "focus_answer":
+            return question is not None and question.kind != "problem" and not self._stale_reason
+        if action == "scroll_pages":
+            return self._page.max_scroll_y > 0
         if action in ("pause", "unpause"):
             return active and run is not None and run.paused is (action == "unpause")
         return action != "show_progress" or bool(self._feed.session.open_runs)
@@ -158,6 +183,19 @@ class RunbookRunScreen(Screen[None]):
         else:
             self._driver.submit_answer(question, Answer(choice=choice))
 
+    def action_focus_answer(self) -> None:
+        """Enter on the page goes to where the next Enter confirms."""
+        is_typed = self._question is not None and self._question.text_to_type is not None
+        self.set_focus(self.query_one(ConfirmInput) if is_typed else self.query_one("#go"), scroll_visible=False)
+
+    def action_toggle_details(self) -> None:
+        self._shows_details = not self._shows_details
+        self._page.scroll_home(animate=False)
+        self._show()
+
+    def action_scroll_pages(self, pages: int) -> None:
+        self._page.scroll_relative(y=pages * max(1, self._page.size.height - 1), animate=False)
+
     def action_pause(self) -> None:
         """Pause before the next stage."""
         if self._driver.run is not None:
@@ -175,7 +213,7 @@ class RunbookRunScreen(Screen[None]):
         self.dismiss()
 
     def on_input_changed(self) -> None:
-        self.query_one(KeyBar).redraw()
+        self._show_keys()
 
     def on_input_submitted(self) -> None:
         """Confirm in the confirmation field."""
@@ -205,6 +243,8 @@ class RunbookRunScreen(Screen[None]):
             return
         if self._driver.question is not self._question:
             self._question = self._driver.question
+            self._stale_reason = ""
+            self._shows_details = False  # the next question must not be hidden
             self._reset_form()
         was_stale = bool(self._stale_reason)
         self._stale_reason = ""
@@ -215,22 +255,33 @@ class RunbookRunScreen(Screen[None]):
             self.query_one("#field-confirm").display = bool(self._question.text_to_type) and not self._stale_reason
             if was_stale and not self._stale_reason:
                 self._reset_form()  # the hidden field has lost the focus, so the letters of a name would be commands
-        redraw_text_blocks(self, "title", "text", "found", "state")
-        self._show_cluster()
+        redraw_text_blocks(self, "text", "state")
+        self._runbook_layout.show_cluster(self._mark_nodes())
+        self._show_stages()
+        self._show_keys()
+
+    def _show_stages(self) -> None:
+        driver = self._driver
+        if driver.run is None:
+            return
+        progress = driver.run.progress
+        active = get_active_stage(driver)
+        title = f"STAGES  {format_duration(driver.elapsed_s)} so far" if driver.is_active else "STAGES"
+        self._runbook_layout.stages.show_rows(list_progress_rows(progress, self._expected_targets, active), title)
+        next_stage = find_next_stage(progress, self._expected_targets, active.key) if driver.is_active else ""
+        self._runbook_layout.show_titles(describe_page(driver), f"next: {next_stage}" if next_stage else "")
+
+    def _show_keys(self) -> None:
+        self._runbook_layout.stages.border_subtitle = draw_run_keys(self) or None
         self.query_one(KeyBar).redraw()
 
-    def _show_cluster(self) -> None:
+    def _mark_nodes(self) -> ChangeMarks:
         driver = self._driver
-        question = self._question
-        if question and question.plan and not self._stale_reason:
-            self._change_layout.show_plan(driver.title, question.plan)
-            return
-        marks = ChangeMarks()
-        if driver.is_active and driver.plan:
-            marks = mark_targets(driver.plan)
-        elif driver.is_active and driver.task:
-            marks = ChangeMarks(tuple(MarkedRow(ANY_TIER, name) for name in driver.task.nodes))
-        self._change_layout.show(driver.title, marks, is_running=question is None)
+        if not driver.is_active or driver.task is None:
+            return ChangeMarks()
+        if driver.plan:
+            return mark_targets(driver.plan)
+        return ChangeMarks(tuple(MarkedRow(ANY_TIER, name) for name in driver.task.nodes))
 
     def _reset_form(self) -> None:
         """Reset the form for a new question."""
@@ -249,27 +300,36 @@ class RunbookRunScreen(Screen[None]):
             label = clean(question.plan.title) if question.plan else CONTINUE_LABELS.get(question.kind, "")
             button.label = Content(label)
         ignore_keys_typed_ahead(self)
-        (self.query_one("#page") if expected is None else field).focus(scroll_visible=False)
-        for id in ("#page", "#guided"):  # on a narrow terminal, the outer one scrolls
-            self.query_one(id, VerticalScroll).scroll_home(animate=False)
+        if button.display:
+            self.action_focus_answer()
+        else:
+            self.set_focus(self._page, scroll_visible=False)
+        self._page.scroll_home(animate=False)
 
-    def _draw_title(self, width: int) -> list[Content]:
-        run = self._driver.run
-        return [draw_title(self._driver.title, self._feed, width, run.progress.id if run else "")]
+    def _fit_page(self, _: object) -> None:
+        redraw_text_blocks(self, "text")
+        self.query_one(KeyBar).redraw()
 
     def _draw_page(self, full_width: int) -> list[Content]:
-        width = full_width - 1  # text next to the scrollbar is hard to read
-        lines = draw_stage(self._driver, self._feed.snapshot, width)
-        if self._driver.run is not None:
-            stages = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
-            lines += [draw_heading("STAGES", width), *stages, Content("")]
-        return [Content(""), *lines, *draw_evidence(self._driver, width)]
+        """Blank lines and the figures so far give way to the stage, so that all of it is visible if it can be."""
+        width = full_width - 1  # text next to the frame is hard to read
+        driver = self._driver
+        if self._shows_details:
+            events = draw_events_panel(self._feed.events, width, MAX_EVENT_LINES, self._feed.no_events_text)
+            return [*draw_details(driver, width), *self._draw_card(width), *draw_with_heading(events, width)]
+        lines = draw_stage(driver, self._feed.snapshot, width)
+        has_problem = driver.question is not None and driver.question.kind == "problem"
+        if has_problem or not driver.is_active:
+            lines += [BLANK_LINE, *self._draw_card(width)]
+        rows = _split_rows(lines)
+        with_clients = rows + _split_rows(draw_clients_so_far(driver, width))
+        height = self._page.size.height
+        return drop_blank_lines(with_clients if len(with_clients) <= height else rows, height)
 
-    def _draw_findings(self, width: int) -> list[Content]:
-        """The card and the events."""
-        snapshot = self._feed.snapshot
-        if snapshot is None:
-            return []
-        card = present_card(snapshot)
-        events = draw_events_panel(self._feed.events, width, MAX_EVENT_LINES, self._feed.no_events_text)
-        return [*(draw_card(card, width, MAX_CARD_LINES) if card else ()), *draw_with_heading(events, width)]
+    def _draw_card(self, width: int) -> list[Content]:
+        card = present_card(self._feed.snapshot) if self._feed.snapshot else None
+        return draw_card(card, width, MAX_CARD_LINES) if card else []
+
+
+def _split_rows(lines: list[Content]) -> list[Content]:
+    return [row for line in lines for row in line.split("\n", allow_blank=True)]

@@ -1,131 +1,154 @@
-"""The progress of a runbook, stage by stage."""
+"""The rows in the list of stages: their progress during a run, and their predicted results before it."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from textual.content import Content
-
+from console.change.runbook import Runbook
+from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.format import StageTable
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.rollback import describe_rollback_key
-from console.change.runbook.stage_keys import format_stage_label, list_stages
-from console.cluster.text import clean
-from console.tui.screens.plan.run import WAITING_CELL
+from console.change.runbook.stage_keys import get_stage_title, list_stages
+from console.change.values.action import ParameterValue
+from console.presentation.plans import present_verdict
+from console.presentation.rows import StatusLevel
+from console.tui.screens.runbooks.stage_list import StageRow
 from console.tui.widgets import styles
-from console.tui.widgets.styled_text import Cell, draw_line
+from console.tui.widgets.styled_text import Cell
 from console.values.immutable import Immutable
 
-STAGE_OUTCOME_CELLS = {
-    "done": Cell("● done", styles.UP),
-    "skipped": Cell("○ skipped", styles.INACTIVE),
-    "left out": Cell("○ omitted", styles.INACTIVE),
-}
-"""By the outcome of a stage; any other outcome is a failure."""
+WAITING_CELL = Cell("·", styles.MUTED)
+DONE_CELL = Cell("●", styles.UP)
+BEGUN_CELL = Cell("►", styles.CHANGING)
+OMITTED_CELL = Cell("○ omitted", styles.INACTIVE)
+STOPPED_CELL = Cell("▲ stopped", styles.WARNING)
 UNCHECKED_CELL = Cell("▲ not checked", styles.WARNING)
+STAGE_OUTCOME_CELLS = {"done": DONE_CELL, "skipped": Cell("○ skipped", styles.INACTIVE), "left out": OMITTED_CELL}
+"""By the outcome of a stage; any other outcome is a failure."""
 ROLLBACK_STAGE_KEY_PREFIX = "back/"
 """The prefix of the key of a stage that rolls back another one."""
-STATUS_WIDTH = 15
-NUMBER_WIDTH = 4
-INDENT = " " * NUMBER_WIDTH
+
+TargetsByStage = Mapping[str, Sequence[str]]
 
 
 class ActiveStage(Immutable):
-    """The current stage of a run, its state, and the duration of each stage."""
+    """The newest stage of a run, its state, and the duration of each stage."""
 
     key: str
     status: Cell
     duration_formatter: Callable[[Sequence[str]], str]
-    is_waiting_for_operator: bool
-    """Whether the run waits for the operator: the duration is not shown then."""
 
 
-def draw_progress(progress: RunbookProgress, active: ActiveStage | None, width: int) -> list[Content]:
-    """The lines of all stages; each target except the current one has one line."""
-    lines: list[Content] = []
-    for text, status, is_active in (*_list_rows(progress, active), *_list_rollback_rows(progress, active)):
-        prefix = (Cell(" "), status, Cell(" " * max(1, STATUS_WIDTH + 1 - len(status.text))))
-        room = max(10, width - STATUS_WIDTH - 2)
-        lines.append(draw_line(*prefix, Cell(clean(text, room), styles.BOLD if is_active else "")))
-    return lines
-
-
-def _list_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
-    for number, stage in list_stages(progress.runbook, progress.parameter_values):
-        key = str(number)
+def list_progress_rows(progress: RunbookProgress, expected: TargetsByStage, active: ActiveStage) -> list[StageRow]:
+    """One row for each stage and each target. The `expected` targets have theirs early, so that no row is inserted."""
+    rows = []
+    for key, stage, targets in _list_stages(
+        progress.runbook, progress.parameter_values, {**expected, **progress.targets}
+    ):
         if not stage.each:
-            yield f"{key:<{NUMBER_WIDTH}}{stage.name}", _get_status(key, progress, active), _is_active(key, active)
+            rows.append(_make_row(key, stage.name, [key], progress, active))
             continue
-        targets = progress.targets.get(key)
-        yield f"{key:<{NUMBER_WIDTH}}{stage.name}", _summarize_loop(stage, key, targets, progress, active), False
-        for target in targets or ():
-            yield from _list_target_rows(stage, f"{key}/{target}", target, progress, active)
+        own = [_make_row("", target, _list_keys(key, stage, target), progress, active) for target in targets]
+        rows += [StageRow(key, stage.name, _summarize_targets(key, stage, progress)), *own]
+    rollbacks = (
+        key for key in {**progress.stage_outcomes, active.key: ""} if key.startswith(ROLLBACK_STAGE_KEY_PREFIX)
+    )
+    return [*rows, *(_make_row("◄", describe_rollback_key(key), [key], progress, active) for key in rollbacks)]
 
 
-def _list_rollback_rows(progress: RunbookProgress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
-    """The stages of the rollback in the order in which they ran."""
-    keys = [key for key in progress.stage_outcomes if key.startswith(ROLLBACK_STAGE_KEY_PREFIX)]
-    if active is not None and active.key.startswith(ROLLBACK_STAGE_KEY_PREFIX) and active.key not in keys:
-        keys.append(active.key)
-    for key in keys:
-        yield f"{INDENT}{describe_rollback_key(key)}", _get_status(key, progress, active), _is_active(key, active)
+def find_next_stage(progress: RunbookProgress, expected: TargetsByStage, current_key: str) -> str:
+    """The title of the stage after the current one; empty after the last one, and in a rollback."""
+    keys = []
+    for key, stage, targets in _list_stages(
+        progress.runbook, progress.parameter_values, {**expected, **progress.targets}
+    ):
+        keys += [own for target in targets for own in _list_keys(key, stage, target)] if stage.each else [key]
+    later = keys[keys.index(current_key) + 1 :] if current_key in keys else []
+    return next((get_stage_title(progress.runbook, key) for key in later if not progress.is_stage_completed(key)), "")
 
 
-def _list_target_rows(
-    stage: StageTable, key: str, target: str, progress: RunbookProgress, active: ActiveStage | None
-) -> Iterator[tuple[str, Cell, bool]]:
-    inner = {f"{key}/{number}": child for number, child in enumerate(stage.stages, 1)}
-    if active is None or active.key not in inner:
-        yield f"{INDENT}{target}", _summarize_target(inner, progress, active), False
-        return
-    for subkey, child in inner.items():
-        yield (
-            INDENT + format_stage_label(child.name, target),
-            _get_status(subkey, progress, active),
-            _is_active(subkey, active),
-        )
+def list_dry_run_rows(
+    runbook: Runbook, values: Mapping[str, ParameterValue], expected: TargetsByStage, results: Sequence[DryRunStage]
+) -> list[StageRow]:
+    """The rows that the run will have. The first refused one is the current one, so that it is visible."""
+    results_by_row: dict[tuple[str, ...], list[DryRunStage]] = {}
+    for result in results:
+        results_by_row.setdefault(tuple(result.key.split("/")[:2]), []).append(result)
+    refusal = next((result for result in results if result.status == "refused"), None)
+
+    def make_row(number: str, name: str, *path: str) -> StageRow:
+        own = results_by_row.get(path, [])
+        return StageRow(number, name, _summarize_results(own), is_current=any(result is refusal for result in own))
+
+    predicted: dict[str, list[str]] = {}
+    for key, *target in results_by_row:
+        predicted.setdefault(key, []).extend(target)
+    rows = []
+    for key, stage, targets in _list_stages(runbook, values, {**expected, **predicted}):
+        rows += [make_row(key, stage.name, key), *(make_row("", target, key, target) for target in targets)]
+    return rows
 
 
-def _get_status(key: str, progress: RunbookProgress, active: ActiveStage | None) -> Cell:
-    if active is not None and active.key == key:
-        return _with_duration(active.status, "" if active.is_waiting_for_operator else active.duration_formatter([key]))
-    outcome = progress.stage_outcomes.get(key, "")
-    if not outcome:
-        return WAITING_CELL
-    if key in progress.warned_stages:
-        return UNCHECKED_CELL
-    status = STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", styles.DOWN))
-    return _with_duration(status, active.duration_formatter([key]) if active else "")
+def _list_stages(
+    runbook: Runbook, values: Mapping[str, ParameterValue], targets: TargetsByStage
+) -> Iterator[tuple[str, StageTable, Sequence[str]]]:
+    for number, stage in list_stages(runbook, values):
+        yield str(number), stage, targets.get(str(number), ())
 
 
-def _summarize_target(keys: Iterable[str], progress: RunbookProgress, active: ActiveStage | None) -> Cell:
-    """The state of all stages of one target: the first that is not done. A stage that was not needed does not count."""
+def _list_keys(key: str, stage: StageTable, target: str) -> list[str]:
+    return [f"{key}/{target}/{number}" for number in range(1, len(stage.stages) + 1)]
+
+
+def _make_row(number: str, name: str, keys: Sequence[str], progress: RunbookProgress, active: ActiveStage) -> StageRow:
+    is_current = active.key in keys
+    if is_current and not progress.is_stage_completed(active.key):
+        position = f"{keys.index(active.key) + 1} of {len(keys)}" if len(keys) > 1 else ""
+        status = _add_remark(active.status, position) if active.status == BEGUN_CELL else active.status
+    else:
+        status = _summarize_outcomes(keys, progress, active)
+    return StageRow(number, name, status, is_current)
+
+
+def _summarize_outcomes(keys: Sequence[str], progress: RunbookProgress, active: ActiveStage) -> Cell:
+    """The state of the stages of one row. A stage that was not needed does not count."""
     needed = [key for key in keys if progress.stage_outcomes.get(key) != "left out"]
     if not needed:
-        return STAGE_OUTCOME_CELLS["left out"]
-    if open_keys := [key for key in needed if progress.stage_outcomes.get(key) != "done"]:
-        return _get_status(open_keys[0], progress, active)
-    return _with_duration(STAGE_OUTCOME_CELLS["done"], active.duration_formatter(needed) if active else "")
+        return OMITTED_CELL
+    outcomes = [progress.stage_outcomes.get(key, "") for key in needed]
+    if not all(outcomes):
+        done = sum(map(progress.is_stage_completed, keys))
+        return _add_remark(BEGUN_CELL, f"{done} of {len(keys)}") if done else WAITING_CELL
+    if other := next((outcome for outcome in outcomes if outcome != "done"), ""):
+        return STAGE_OUTCOME_CELLS.get(other, Cell(f"■ {other}", styles.DOWN))
+    if progress.warned_stages.intersection(needed):
+        return UNCHECKED_CELL
+    return _add_remark(DONE_CELL, active.duration_formatter(needed))
 
 
-def _summarize_loop(
-    stage: StageTable, key: str, targets: Sequence[str] | None, progress: RunbookProgress, active: ActiveStage | None
-) -> Cell:
-    if targets is None:
+def _summarize_targets(key: str, stage: StageTable, progress: RunbookProgress) -> Cell:
+    if key not in progress.targets:
         return WAITING_CELL
-    if not targets:
-        return STAGE_OUTCOME_CELLS["left out"]
-    done = sum(
-        all(progress.is_stage_completed(f"{key}/{target}/{number}") for number in range(1, len(stage.stages) + 1))
-        for target in targets
-    )
-    count = f"{done} of {len(targets)}"
-    if done == len(targets):
-        return Cell(f"● {count}", styles.UP)
-    return Cell(f"► {count}", styles.CHANGING) if active else Cell(f"· {count}", styles.MUTED)
+    keys = [own for target in progress.targets[key] for own in _list_keys(key, stage, target)]
+    if not keys:
+        return OMITTED_CELL
+    return DONE_CELL if all(map(progress.is_stage_completed, keys)) else BEGUN_CELL
 
 
-def _is_active(key: str, active: ActiveStage | None) -> bool:
-    return active is not None and active.key == key
+def _summarize_results(results: Sequence[DryRunStage]) -> Cell:
+    """The worst prediction for one row. None has the symbol of a stage that is done."""
+    statuses = {result.status for result in results}
+    if "refused" in statuses:
+        return Cell("■ refused", styles.DOWN)
+    verdicts = [present_verdict(result.plan).status for result in results if result.status == "ok" and result.plan]
+    for level, style in ((StatusLevel.FAILED, styles.DOWN), (StatusLevel.WARNING, styles.WARNING)):
+        if label := next((verdict.label for verdict in verdicts if verdict.severity is level), ""):
+            return Cell(f"▲ {label}", style)
+    if any(result.is_untested for result in results):
+        return UNCHECKED_CELL
+    if statuses == {"left out"}:
+        return OMITTED_CELL
+    return _add_remark(WAITING_CELL, verdicts[0].label if verdicts else "")
 
 
-def _with_duration(status: Cell, duration: str) -> Cell:
-    return Cell(f"{status.text} {duration}".rstrip(), status.style)
+def _add_remark(status: Cell, remark: str) -> Cell:
+    return Cell(f"{status.text} {remark}".rstrip(), status.style)

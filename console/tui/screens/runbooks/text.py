@@ -1,13 +1,11 @@
-"""The text of a running runbook: the current stage, its events, and the possible answers."""
+"""The page of a running runbook: the current stage or the result, and the details."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from itertools import islice, takewhile
-from typing import Any
 
 from textual.content import Content
-from textual.screen import Screen
 
 from console.change.runbook.operator import RunbookEvent, StageQuestion
 from console.change.runbook.progress import RunbookProgress
@@ -15,118 +13,141 @@ from console.change.runbook.reboots import warn_of_reboot
 from console.change.runbook.target import check_condition, describe_target
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Snapshot
+from console.cluster.text import pluralize
 from console.presentation.field_names import name_fields, name_fields_in_plan
+from console.presentation.lines import capitalize
 from console.presentation.plans import present_check
+from console.presentation.progress import present_steps
 from console.presentation.runbooks import describe_event, describe_position, describe_stage
 from console.presentation.short_plan import present_short_plan
 from console.tui import shell_command as shell
-from console.tui.keymap import get_keymap
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.plan.run import draw_choices, draw_event, draw_steps
-from console.tui.screens.plan.text import draw_confirm_hint, draw_lines, draw_plan
-from console.tui.screens.runbooks.stages import ActiveStage
+from console.tui.screens.plan.run import draw_event
+from console.tui.screens.plan.text import draw_lines, draw_plan
+from console.tui.screens.runbooks.stages import BEGUN_CELL, STOPPED_CELL, ActiveStage
 from console.tui.widgets import styles
-from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
     Cell,
-    draw_alert,
     draw_heading,
-    draw_line,
     draw_paragraph,
+    draw_warning,
     format_duration,
 )
+from console.values.duration import format_measured_duration
 from console.values.outcome import Outcome
 from console.values.times import format_time_of_day
 
-RUNNING_CELL = Cell("► now", styles.CHANGING)
-NEEDS_INPUT_CELL = Cell("► needs input", styles.ALERT)
 PAUSED_CELL = Cell("▲ paused", styles.WARNING)
 FAILED_CELL = Cell("■ problem", styles.DOWN)
 KINDS_SHOWN_ELSEWHERE = ("stage", "plan", "done", "finished", "stopped")
 MAX_EVENTS = 60
+BLANK_LINE = Content("")
 
 
-def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
-    """The current stage, for the list of stages."""
-    run = driver.run
-    if run is None:
-        return None
-    status = RUNNING_CELL
-    if driver.question is not None and driver.question.kind == "problem":
+def get_active_stage(driver: RunbookDriver) -> ActiveStage:
+    """The newest stage, for the list of stages."""
+    question = driver.question
+    status = BEGUN_CELL
+    if question is not None and question.kind == "problem":
         status = FAILED_CELL
-    elif driver.question is not None:
-        status = PAUSED_CELL if run.paused else NEEDS_INPUT_CELL
     elif not driver.is_active:
-        status = Cell("▲ stopped", styles.WARNING)
-    elif run.paused and _has_paused(driver):
+        status = STOPPED_CELL
+    elif driver.has_paused:
         status = PAUSED_CELL
-    key = driver.task.key if driver.task is not None else ""
-    active_key = "" if run.progress.is_stage_completed(key) else key
-    return ActiveStage(
-        active_key, status, partial(_format_duration, driver), is_waiting_for_operator=status is not RUNNING_CELL
-    )
+    return ActiveStage(driver.task.key if driver.task else "", status, partial(_format_duration, driver))
+
+
+def describe_page(driver: RunbookDriver) -> str:
+    """The title of the page: `Stage 4 of 6: stop app2`."""
+    if driver.run is None or not driver.is_active:
+        return "RESULT"
+    return describe_position(driver.run.progress, driver.task) if driver.task else "Reading the cluster"
 
 
 def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
     """The current stage with its plan, condition or question; when the run has ended, its result."""
     if driver.run is not None and not driver.is_active and not driver.problem:
-        return _draw_result(driver.run.progress, driver.events[0][1].message if driver.events else "", width)
-    task = driver.question.task if driver.question is not None else driver.task
+        return [BLANK_LINE, *_draw_result(driver, driver.run.progress, width)]
+    task = driver.task
     if task is None or driver.run is None or not driver.is_active:
         return []
-    lines = [draw_paragraph(" ", describe_position(driver.run.progress, task), width, styles.BOLD)]
+    question = driver.question
+    progress = driver.run.progress
+    lines = [draw_warning(text, width) for text in _list_recent_notices(driver)]
+    if question is not None and question.kind == "problem":
+        return [BLANK_LINE, *lines, *_draw_problem(question, width)]
     if text := task.fill_placeholders(task.stage.says):
-        lines.append(draw_paragraph("  ", text, width))
-    if driver.question is not None:
-        notes = describe_target(snapshot, task, driver.run.progress) if snapshot else driver.question.target_details
-        changes = takewhile(lambda event: event.kind == "changed", (event for _, event in driver.events))
-        warning = warn_of_reboot(snapshot, task, driver.run.progress) if snapshot else driver.question.warning
-        warnings = filter(None, (warning, *map(describe_event, changes)))
-        lines += [draw_paragraph(Cell("  ▲ ", styles.WARNING), text, width, styles.WARNING) for text in warnings]
-        return [*lines, *_draw_question(driver.question, notes, width), Content("")]
-    if not text:
-        lines.append(draw_paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))
-    return [*lines, *_draw_activity(driver, snapshot, width), Content("")]
+        lines.insert(0, draw_paragraph(" ", text, width))
+    if question is None:
+        content = _draw_activity(driver, snapshot, width)
+    else:
+        warning = warn_of_reboot(snapshot, task, progress) if snapshot else question.warning
+        lines += [draw_warning(warning, width)] if warning else []
+        notes = describe_target(snapshot, task, progress) if snapshot else question.target_details
+        content = _draw_question(question, notes, width)
+    return [BLANK_LINE, *lines, *content] if lines else content
 
 
-def draw_evidence(driver: RunbookDriver, width: int) -> list[Content]:
-    """All details of the open plan, the events that the list of stages does not show, and the command to resume."""
-    entries = (pair for pair in _drop_superseded(driver.events) if pair[1].kind not in KINDS_SHOWN_ELSEWHERE)
-    lines = [_draw_event(entry, at, width) for at, entry in islice(entries, MAX_EVENTS)]
-    if lines:
-        lines.insert(0, draw_heading("EVENTS, NEWEST FIRST", width))
+def draw_clients_so_far(driver: RunbookDriver, width: int) -> list[Content]:
+    """What clients have got up to the newest stage; nothing before the first change."""
+    has_changes = driver.run is not None and driver.is_active and driver.run.progress.action_run_ids
+    summary = driver.client_summary if has_changes else ""
+    return [BLANK_LINE, draw_paragraph(" ", f"So far: {summary}.", width, styles.MUTED)] if summary else []
+
+
+def draw_details(driver: RunbookDriver, width: int) -> list[Content]:
+    """All of the open plan, the events that the list of stages does not show, and the command to resume."""
+    lines = []
     if driver.question is not None and driver.question.plan is not None:
-        plan = name_fields_in_plan(driver.question.plan)
-        lines = [draw_heading("DETAILS OF THE PLAN", width), *draw_plan(plan, width), *lines]
+        lines += draw_plan(name_fields_in_plan(driver.question.plan), width)
+    entries = (pair for pair in _drop_superseded(driver.events) if pair[1].kind not in KINDS_SHOWN_ELSEWHERE)
+    if events := [_draw_event(entry, at, width) for at, entry in islice(entries, MAX_EVENTS)]:
+        lines += [draw_heading("EVENTS, NEWEST FIRST", width), *events]
     if driver.run is not None and driver.is_active:
         command = shell.format_runbook_resume_command(driver.run.progress.id)
         lines += [draw_heading("COMMAND TO RESUME", width), shell.draw_wrapped_command(command, width)]
     return lines
 
 
+def _list_recent_notices(driver: RunbookDriver) -> list[str]:
+    """What the run has noticed since the last stage was completed, and no row of the list shows."""
+    recent = takewhile(lambda event: event.kind != "done", (event for _, event in driver.events))
+    return [
+        describe_event(event)
+        for event in recent
+        if event.kind == "changed" or (event.task is None and event.kind in ("check", "left out"))
+    ]
+
+
+def _draw_problem(question: StageQuestion, width: int) -> list[Content]:
+    problem = draw_paragraph(Cell(" ■ ", styles.DOWN), name_fields(question.problem), width, styles.BOLD)
+    return [problem, *(draw_paragraph(Cell("   · ", styles.WARNING), text, width) for text in question.regressions)]
+
+
 def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) -> list[Content]:
     if question.plan is not None:
-        plan = name_fields_in_plan(question.plan)
-        return draw_lines(present_short_plan(plan, width - 1, "details are further down"), " ")
-    if question.kind == "problem":
-        problem = name_fields(question.problem)
-        lines = [Content(""), draw_paragraph(Cell("  ■ ", styles.DOWN), problem, width, styles.BOLD)]
-        return [*lines, *(draw_paragraph(Cell("    · ", styles.WARNING), text, width) for text in question.regressions)]
-    facts = (draw_paragraph(Cell("  · ", styles.MUTED), text, width) for text in notes)
-    steps = (draw_paragraph("  ", text, width, styles.BOLD) for text in question.message.splitlines())
-    return [Content(""), *steps, *facts]
+        lines = present_short_plan(name_fields_in_plan(question.plan), width - 1)
+        return [draw_lines([line], " ")[0] if line else BLANK_LINE for line in lines]
+    facts = [draw_paragraph(Cell(" · ", styles.MUTED), text, width) for text in notes]
+    steps = (draw_paragraph(" ", text, width, styles.BOLD) for text in question.message.splitlines())
+    return [BLANK_LINE, *steps, *([BLANK_LINE, *facts] if facts else [])]
 
 
 def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
     if driver.plan is not None:
         events = [entry.action_event for _, entry in _drop_superseded(driver.events) if entry.action_event is not None]
-        run_events = [event for event in reversed(events) if event.run_id == events[0].run_id]
-        return [Content(""), *draw_steps(driver.plan, run_events, width)]
+        own = [event for event in reversed(events) if event.run_id == driver.change_run_id]
+        steps = present_steps(driver.plan, own, width - 1, snapshot.at if snapshot else None)
+        return [BLANK_LINE, *draw_lines(steps, " ")]
     task = driver.task
-    if driver.run is None or task is None or snapshot is None or not (task.stage.check or task.stage.wait):
+    if driver.run is None or task is None:
         return []
-    result = check_condition(task.stage.check or task.stage.wait, snapshot, task, driver.run.progress)
-    return [Content(""), *draw_rows([present_check(result, is_brief=True)], width)]
+    lines = [BLANK_LINE, draw_paragraph(" ", capitalize(task.fill_placeholders(describe_stage(task.stage))), width)]
+    if snapshot is None or not (condition := task.stage.check or task.stage.wait):
+        return lines
+    check = check_condition(condition, snapshot, task, driver.run.progress)
+    mark = Cell(" ● ", styles.UP) if check.ok else Cell(" ► ", styles.CHANGING)  # the run decides if it is a problem
+    return [*lines, draw_paragraph(mark, present_check(check, is_brief=True).value, width)]
 
 
 def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterator[tuple[datetime, RunbookEvent]]:
@@ -150,87 +171,34 @@ def _draw_event(entry: RunbookEvent, at: datetime, width: int) -> Content:
     return draw_paragraph(Cell(f"  {format_time_of_day(at)}  ", styles.MUTED), text, width, style)
 
 
-def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, width: int) -> list[Content]:
-    """The state of the runbook, or its question with the possible answers.
-
-    `stale_reason` is the reason why a plan must be made again before it can be confirmed; empty when it is current.
-    """
-    question = driver.question
-    run = driver.run
-    if driver.problem:
-        return [draw_paragraph(Cell(" ■ cannot continue  ", styles.DOWN), driver.problem, width)]
-    if run is None or not driver.is_active:
-        return []
-    if question is None:
-        return [_draw_running(screen, driver, width)]
-    paused = [_draw_paused(screen, "You can still answer this question.", width)] if run.paused else []
-    if question.plan is not None and stale_reason:
-        return [
-            *paused,
-            draw_alert(
-                "!", f"{stale_reason} {_format_keys(screen, 'again')} shows the new plan.", width, styles.WARNING
-            ),
-        ]
-    if question.plan is not None:
-        return [*paused, draw_confirm_hint(question.required_confirmation, width)]
-    if question.name_to_type:
-        return [
-            *paused,
-            draw_alert("!", f"To begin the downtime, type {question.name_to_type}.", width, styles.WARNING),
-        ]
-    if question.kind != "problem":
-        hint = draw_line(
-            Cell(" ► waiting for your answer  ", styles.CHANGING), Cell("Tab to a button, then Enter", styles.MUTED)
-        )
-        return paused or [hint]
-    return [*paused, *draw_choices(screen, question.task.label, "screen.answer", width)]
-
-
-def _draw_running(screen: Screen[Any], driver: RunbookDriver, width: int) -> Content:
-    entry = driver.events[0][1] if driver.events else None
-    if driver.is_change_awaiting_answer and entry is not None and entry.action_event is not None:
-        question = entry.action_event.question
-        return draw_alert("INPUT NEEDED", f"{question}: press {_format_keys(screen, 'run')} to choose", width)
-    if entry is not None and entry.kind == "approval":
-        return draw_paragraph(Cell(" ► ", styles.CHANGING), entry.message, width)
-    if driver.requested_end and not (driver.run and driver.run.progress.is_rolling_back):
-        status = "stopping" if driver.requested_end == "stop" else "stopping, then rolling back"
-        return draw_paragraph(Cell(f" ▲ {status}: ", styles.WARNING), "the current step is completed first", width)
-    if driver.run is not None and driver.run.paused:
-        return _draw_paused(screen, "" if _has_paused(driver) else "The current stage is completed first.", width)
-    text = "Running. Esc leaves it running; r on the dashboard shows it again."
-    return draw_paragraph(Cell(" ► ", styles.CHANGING), text, width, styles.CHANGING)
-
-
-def _draw_paused(screen: Screen[Any], note: str, width: int) -> Content:
-    return draw_alert("PAUSED", f"Press {_format_keys(screen, 'carry-on')} to continue. {note}".strip(), width)
-
-
-def _format_keys(screen: Screen[Any], name: str) -> str:
-    commands = get_keymap(screen.app).list_commands("guided")
-    return next(keys for keys, command in commands if command.id == f"guided.{name}")
-
-
-def _draw_result(progress: RunbookProgress, message: str, width: int) -> list[Content]:
+def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -> list[Content]:
+    """The outcome with its duration, what clients got, and what can follow."""
     status = {
-        Outcome.DONE: Cell(" ● DONE  ", styles.UP),
-        Outcome.ROLLED_BACK: Cell(" ○ ROLLED BACK  ", styles.INACTIVE),
-    }.get(progress.result, Cell(" ▲ UNFINISHED  ", styles.WARNING))
+        Outcome.DONE: Cell(" ● DONE ", styles.UP),
+        Outcome.ROLLED_BACK: Cell(" ○ ROLLED BACK ", styles.INACTIVE),
+    }.get(progress.result, Cell(" ▲ UNFINISHED ", styles.WARNING))
+    duration = format_measured_duration(driver.elapsed_s) + (" since it was resumed" if driver.is_resumed else "")
+    clients = driver.client_summary or "no requests were counted"
+    warnings = _list_recent_notices(driver)
     if progress.is_finished:
-        message = " ".join([progress.runbook.table.title + ".", *progress.drill_summaries, *progress.client_notes])
+        notes = progress.drill_summaries
+        warnings += progress.client_notes
+        if skipped := list(progress.stage_outcomes.values()).count("skipped"):
+            warnings.append(f"You have skipped {pluralize(skipped, 'stage')}.")
         hint = "Report: " + shell.format_command("runbook", "report", progress.id, "--html")
     else:
+        notes = [capitalize(driver.events[0][1].message)] if driver.events else []
         hint = "Its completed changes remain. To resume it or roll it back: Esc, then u."
     return [
-        draw_paragraph(status, message, width, styles.BOLD, indent=3),
+        draw_paragraph(
+            status, f"{'in' if progress.is_finished else 'after'} {duration}.", width, styles.BOLD, indent=3
+        ),
+        draw_paragraph("   ", f"{capitalize(clients)}.", width, styles.BOLD),
+        *(draw_paragraph("   ", note, width) for note in notes),
+        *(draw_warning(warning, width) for warning in warnings),
+        BLANK_LINE,
         draw_paragraph("   ", hint, width),
-        Content(""),
     ]
-
-
-def _has_paused(driver: RunbookDriver) -> bool:
-    """The run has reached the pause."""
-    return bool(driver.events) and driver.events[0][1].kind == "paused"
 
 
 def _format_duration(driver: RunbookDriver, keys: Sequence[str]) -> str:

@@ -1,0 +1,48 @@
+"""What clients have got during a runbook, in the words of a single change."""
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from console.change.values.client_impact import ClientImpact, ServiceReading, compare_readings
+
+
+class ClientTally:
+    """Adds up the periods of a run. Those between its changes count too: an election can fall into one."""
+
+    def __init__(self, first_reading: ServiceReading) -> None:
+        self._first_reading = first_reading
+        self._last_reading = first_reading
+        self._periods: list[ClientImpact] = []
+
+    def add_period(self, reading: ServiceReading, change: ClientImpact | None = None) -> None:
+        """End a period. A `change` that ends it has measured more than two readings can."""
+        period = compare_readings(self._last_reading, reading)
+        self._periods.append(replace(change, election=change.election or period.election) if change else period)
+        self._last_reading = reading
+
+    @property
+    def summary(self) -> str:
+        """`none of 1804 requests failed; writes paused for 1.1 s`; empty if there is nothing to report."""
+        return "; ".join(filter(None, (self._describe_requests(), *self._describe_writes())))
+
+    def _describe_requests(self) -> str:
+        whole = compare_readings(self._first_reading, self._last_reading)
+        notes = {note for period in (whole, *self._periods) for note in period.missing_data_notes}
+        return replace(
+            whole,
+            election=None,
+            missing_data_notes=tuple(sorted(notes)),
+            ended_sessions=tuple(clause for period in self._periods for clause in period.ended_sessions),
+            outage=", ".join(dict.fromkeys(period.outage for period in self._periods if period.outage)),
+        ).summary
+
+    def _describe_writes(self) -> Iterator[str]:
+        pauses = [period for period in self._periods if period.write_pause_s]
+        if pauses:
+            longest = max(pauses, key=lambda period: period.write_pause_s or 0.0)
+            pause = ClientImpact(time_without_primary_s=longest.write_pause_s or 0.0, write_gap_s=longest.write_gap_s)
+            yield pause.summary + (f", the longest of {len(pauses)} pauses" if len(pauses) > 1 else "")
+        if any(period.election and not period.write_pause_s for period in self._periods):
+            yield "a pause of writes was not measured"
+        yield from dict.fromkeys(period.write_failure for period in self._periods)
