@@ -145,7 +145,7 @@ def _summarize_error(error: Exception) -> str:
 async def _serve(layout: Layout, name: str, workers: int) -> None:
     node = find_node(name)
     client: AsyncMongoClient[MongoDocument] = AsyncMongoClient(
-        layout.get_mongodb_uri(),
+        files.read_connection_string(layout),
         username="app",
         password=layout.read_secret("app.password"),
         authSource="admin",

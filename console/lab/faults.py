@@ -12,8 +12,10 @@ from console.lab import control, files, nodes, processes, replica_set
 from console.lab.error import LabError
 from console.lab.layout import Node, Role, get_lab_dir, list_initial_nodes
 from console.lab.record import LabRecord
+from console.system.files import write_atomically
 
 SLOW_QUERY_START_TIMEOUT_S = 30.0
+MISTYPED_LINE = "    balanse roundrobin\n"
 NOUN_BY_ROLE = {"app": "an application server", "member": "a member", "balancer": "a load balancer"}
 
 
@@ -42,10 +44,18 @@ def partition(name: str, state_dir: Path, node: str) -> None:
 
 
 def fail(name: str, state_dir: Path, node: str) -> None:
-    """Delete the settings of an application server: requests get status 500, while it passes its health check."""
-    with _lock_for_living_node(name, state_dir, node, "app") as (record, target):
-        record.layout.get_fault_file(target).touch()
-        record.layout.get_settings_file(target).unlink(missing_ok=True)
+    """Cause a fault that no health check sees.
+
+    An application server loses its settings, and answers requests with status 500. A load balancer gets a mistake in
+    its file: it keeps working, but would not start again.
+    """
+    role: Role = "balancer" if nodes.find_node(node).role == "balancer" else "app"
+    with _lock_for_living_node(name, state_dir, node, role) as (record, target):
+        if role == "balancer":
+            _set_mistyped_line(record, target, MISTYPED_LINE)
+        else:
+            record.layout.get_fault_file(target).touch()
+            record.layout.get_settings_file(target).unlink(missing_ok=True)
 
 
 def lock(name: str, state_dir: Path, node: str) -> None:
@@ -84,6 +94,8 @@ def close(name: str, state_dir: Path, node: str) -> None:
 def heal(name: str, state_dir: Path, node: str) -> None:
     """Repair the node: restart it if dead, resume it if paused, unblock its traffic, end any other fault."""
     with nodes.lock_lab_for_node(get_lab_dir(name, state_dir), node) as (record, target):
+        if target.role == "balancer":
+            _set_mistyped_line(record, target, "")
         if not record.processes[target.name].is_alive():
             nodes.start_service(record, target)
         record.processes[target.name].send_signal(signal.SIGCONT)
@@ -106,6 +118,14 @@ def _end_fault(record: LabRecord, node: Node) -> None:
     else:
         files.write_application_settings(record.layout, node)
     fault_file.unlink()
+
+
+def _set_mistyped_line(record: LabRecord, balancer: Node, line: str) -> None:
+    """The rest of the file stays as it is, because actions may have changed it."""
+    path = record.layout.get_path(f"{balancer.name}.cfg")
+    text = path.read_text("utf-8")
+    if (changed := text.replace(MISTYPED_LINE, "") + line) != text:
+        write_atomically(path, changed)
 
 
 def _name_slow_client(node: Node) -> str:

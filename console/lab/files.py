@@ -14,6 +14,7 @@ from console.system.files import write_atomically
 
 DATABASE_USERS = ("monitor", "operator", "app", "root")
 APPLICATION_SETTINGS = {"application": "lab"}
+ENVIRONMENT_FILE = "www/init/config.env"
 HEALTH_PATH = "/api/v1/app/health-check"
 HEALTHY_RESPONSE_BODY = '{"states":{"mongodb":"ok"},"errors":[]}'
 HEALTHY_BODY_BASE64 = base64.b64encode(HEALTHY_RESPONSE_BODY.encode()).decode()
@@ -39,7 +40,7 @@ def write_lab_files(layout: Layout, haproxy: str, *, with_state_files: bool) -> 
             layout.get_path(node.name).mkdir(mode=0o700)
     layout.get_path("www/init").mkdir(parents=True)
     texts["www/init/encryption_key"] = secrets.token_hex(32)
-    texts["www/init/config.env"] = "APP_ENV=lab\n"
+    texts[ENVIRONMENT_FILE] = f"APP_ENV=lab\nMONGODB_URL={layout.get_mongodb_uri()}\n"
     texts["www/.passwork_component"] = "7.0.0\n"
     for name, text in texts.items():
         write_atomically(layout.get_path(name), text)
@@ -47,6 +48,12 @@ def write_lab_files(layout: Layout, haproxy: str, *, with_state_files: bool) -> 
 
 def write_application_settings(layout: Layout, node: Node) -> None:
     write_atomically(layout.get_settings_file(node), json.dumps(APPLICATION_SETTINGS))
+
+
+def read_connection_string(layout: Layout) -> str:
+    """The application servers use the one in their installation, which is also the one that readiness tests."""
+    settings = dict(line.split("=", 1) for line in layout.read_secret(ENVIRONMENT_FILE).splitlines() if "=" in line)
+    return settings.get("MONGODB_URL") or layout.get_mongodb_uri()  # a lab of an earlier version has none
 
 
 def _to_toml(value: str | list[str]) -> str:

@@ -4,6 +4,9 @@ from collections.abc import Iterable, Sequence
 from itertools import chain
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
+from console.cluster.readiness.reboots import NAME_AND_CODE_BY_FIELD
 from console.cluster.readiness.report import ReadinessRow
 from console.cluster.readiness.results import ReadinessTest, Result
 from console.cluster.text import abbreviate_names, pluralize
@@ -15,6 +18,7 @@ from console.values.duration import format_rounded_duration
 from console.values.identity_cache import cache_by_identity
 
 MAX_LISTED_MACHINES = 20
+BOOT_TESTS = {NAME_AND_CODE_BY_FIELD[field][0] for field in ("autostart", "data_mount", "mounts", "updates")}
 
 
 class Answer(NamedTuple):
@@ -25,6 +29,9 @@ class Answer(NamedTuple):
     advice: str = ""
 
 
+LAB_ANSWER = Answer(StatusLevel.UNKNOWN, "a node of the lab has no boot of its own, so a reboot cannot be fully tested")
+
+
 @cache_by_identity
 def list_main_answers(joined: JoinedRow) -> list[Answer]:
     """The faults, then what would take over, then what was not checked."""
@@ -33,6 +40,14 @@ def list_main_answers(joined: JoinedRow) -> list[Answer]:
     drills = dict.fromkeys(drill.value for row in joined.rows for drill in present_drills(row))
     answers = [*takeovers, *(Answer(StatusLevel.QUIET, f"last drill: {drill}") for drill in drills), *others]
     return sorted(answers, key=lambda each: (each.level is not StatusLevel.FAILED, each.level is not StatusLevel.OFF))
+
+
+@cache_by_identity
+def list_lab_answers(joined: JoinedRow) -> list[Answer]:
+    """The main answers for a lab, with one reason for all that cannot be checked there."""
+    rows = [replace(row, reboot_tests=tuple(filter(_is_possible_in_lab, row.reboot_tests))) for row in joined.rows]
+    is_complete = all(_is_possible_in_lab(test) for row in joined.rows for test in row.reboot_tests)
+    return [*list_main_answers(joined._replace(rows=rows)), *([] if is_complete else [LAB_ANSWER])]
 
 
 @cache_by_identity
@@ -77,6 +92,10 @@ def present_all_tests(joined: JoinedRow) -> list[Section]:
     if count := len(joined.rows) - len(listed):
         sections.append(Section(f"{count} more", [make_note_row("`watchkeeper readiness --json` lists all tests.")]))
     return sections
+
+
+def _is_possible_in_lab(test: ReadinessTest) -> bool:
+    return test.result is not Result.NOT_CHECKED or test.name not in BOOT_TESTS
 
 
 def _list_further_tests(joined: JoinedRow) -> list[tuple[ReadinessRow, ReadinessTest]]:

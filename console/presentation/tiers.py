@@ -16,7 +16,13 @@ from console.cluster.history.samples import sum_known_values
 from console.cluster.replication.oplog import get_full_oplog_window_s
 from console.cluster.routing.serving import find_unusual_weights, format_weight
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
-from console.cluster.snapshot.machines import MachineNodes, find_shared_machine, list_machines, list_shared_machines
+from console.cluster.snapshot.machines import (
+    MachineNodes,
+    find_shared_machine,
+    is_lab,
+    list_machines,
+    list_shared_machines,
+)
 from console.cluster.snapshot.outcomes import add_up
 from console.presentation.replication_tree import draw_replication_tree
 from console.presentation.rows import Status, StatusLevel, format_number, format_value
@@ -38,6 +44,7 @@ STALE_AFTER_INTERVALS = 2.0
 """Data is shown with its age if it is older than STALE_AFTER_S, and than so many intervals of its source."""
 MAX_BALANCER_COLUMNS = 4
 LAG_WARNING_S = 10
+LAB_MACHINE_NAME = "localhost"
 SHORT_NOUN_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
 
 
@@ -187,9 +194,13 @@ def present_members(snapshot: Snapshot) -> TierTable:
     return TierTable("member", snapshot.replica_set.members, snapshot.spare_members, columns)
 
 
-def present_hosts(snapshot: Snapshot) -> TierTable:
-    """Each machine with its size and load. The row of a machine with several roles belongs to its main node."""
-    has_shared = bool(list_shared_machines(snapshot.nodes))
+def present_hosts(snapshot: Snapshot, *, joins_lab: bool = True) -> TierTable:
+    """Each machine with its size and load. The row of a machine with several roles belongs to its main node.
+
+    The hosts of a lab are one row. Its load is no warning, because it includes all other programs of the user.
+    """
+    shows_lab = joins_lab and is_lab(snapshot.nodes)
+    has_shared = shows_lab or bool(list_shared_machines(snapshot.nodes))
     silent = {finding.subject for finding in snapshot.findings if finding.code == SILENT_MACHINE_CODE}
 
     def present_health(node: Node) -> Status:
@@ -212,7 +223,7 @@ def present_hosts(snapshot: Snapshot) -> TierTable:
             LongForm("domain", lambda node: node.domain or "not set"),
         ),
         TierColumn(
-            ShortForm("load per cpu", lambda node: Usage(node.load1, node.cpus)),
+            ShortForm("load per cpu", lambda node: Usage(node.load1, node.cpus, is_limit=not shows_lab)),
             LongForm("load", lambda node: format_number(node.load1, "{:.2f}")),
         ),
         TierColumn(ShortForm("memory", lambda node: Usage(node.memory_used_bytes, node.memory_bytes))),
@@ -220,10 +231,20 @@ def present_hosts(snapshot: Snapshot) -> TierTable:
         TierColumn(long=LongForm("service", describe_services)),
         AGE_COLUMN,
     ]
+    if shows_lab:
+        return TierTable("machine", _join_lab_hosts(snapshot.nodes), (), columns, attrgetter("machine_name"))
     if not has_shared:
         return TierTable("node", snapshot.nodes, (), columns)
     hosts = [sum_up_machine(machine) for machine in list_machines(snapshot.nodes)]
     return TierTable("machine", hosts, (), columns, lambda node: node.machine_name)
+
+
+def _join_lab_hosts(nodes: Sequence[Node]) -> list[Node]:
+    """A host that gives no answer keeps its own row, so that the others do not hide it."""
+    silent = {node.name: node for node in nodes if node.health is not Health.UP and not is_not_read_yet(node)}
+    others = tuple(node for node in nodes if node.name not in silent)
+    joined = [sum_up_machine(MachineNodes(LAB_MACHINE_NAME, others))] if others else []
+    return [*(replace(host, machine=LAB_MACHINE_NAME, domain="") for host in joined), *silent.values()]
 
 
 def sum_up_machine(machine: MachineNodes) -> Node:
@@ -253,7 +274,7 @@ TABLE_BY_TIER = {
     "app": present_servers,
     "balancer": present_balancers,
     "replica_set": present_members,
-    "node": present_hosts,
+    "node": partial(present_hosts, joins_lab=False),
 }
 
 

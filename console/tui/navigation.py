@@ -68,6 +68,8 @@ from console.tui.widgets.table import Table
 
 SERVICE_READ_TIMEOUT_S = 2.0
 """How long the next step of a finding waits for the state of a service."""
+FILE_FAULTS = ("fail", "heal")
+"""They change the file of a load balancer in the lab, which would otherwise be tested only minutes later."""
 NO_LOGS_IN_REPLAY = "Not available in a replay: logs are not recorded. The findings have the errors that were quoted"
 
 
@@ -450,6 +452,10 @@ class Navigator(ReplayNavigator):
     async def _cause_fault(self, verb: str, node: str) -> None:
         with show_errors(self._app):
             self._app.show_notice(await asyncio.to_thread(self._faults[verb], node))
+            session = self._app.feed.session
+            if verb in FILE_FAULTS and session.snapshot.find_balancer(node):
+                await session.readiness.test_all()
+                self._app.feed.refresh()
 
     async def go_to_cluster(self, name: str) -> None:
         """Close this cluster and open another, unless its cluster file has an error."""

@@ -2,6 +2,7 @@
 
 import asyncio
 import http.client
+import subprocess
 from contextlib import aclosing, closing
 from pathlib import Path
 
@@ -43,6 +44,18 @@ def test_a_failing_server_answers_500_and_passes_its_health_check(broken_lab: Ru
     assert health(server, (broken_lab.status.dir / "health.token").read_text())["errors"] == []
     broken_lab.heal("app1")
     assert (broken_lab.state("app1"), request(server), request(server, path="/")) == ("running", 200, 200)
+
+
+def test_a_load_balancer_with_a_mistake_in_its_file_serves_but_would_not_start(broken_lab: RunningLab) -> None:
+    path = broken_lab.status.dir / "lb2.cfg"
+    before = path.read_text()
+    check = [load_record(broken_lab.name, broken_lab.state_dir).haproxy_path, "-c", "-f", path]
+    for _ in range(2):
+        labs.fail(broken_lab.name, broken_lab.state_dir, "lb2")
+    assert subprocess.run(check, capture_output=True, check=False).returncode != 0
+    assert request(node(broken_lab, "lb2")) == 200
+    broken_lab.heal("lb2")
+    assert path.read_text() == before
 
 
 def test_a_locked_primary_blocks_writes_until_it_is_healed(broken_lab: RunningLab) -> None:

@@ -10,6 +10,7 @@ from console.change.journal import Journal, JournalError
 from console.change.journal.events import LabFaultChanged
 from console.config.locations import select_state_dir
 from console.lab.layout import get_lab_dir
+from console.lab.nodes import find_node
 
 
 class Fault(NamedTuple):
@@ -19,6 +20,8 @@ class Fault(NamedTuple):
     description: str
     result: str
     """What is true afterwards; `{}` is the node."""
+    balancer_result: str = ""
+    """The same for a load balancer, if it differs."""
 
 
 FAULTS = {
@@ -30,8 +33,9 @@ FAULTS = {
     ),
     "fail": Fault(
         lab.fail,
-        "Make an application server answer 500 while it passes its health check.",
+        "Make a server answer 500, or put a mistake into a load balancer's file.",
         "{} answers requests with status 500",
+        "The configuration file of {} has a mistake",
     ),
     "lock": Fault(lab.lock, "Lock a member for a backup (fsyncLock).", "{} is locked for a backup"),
     "slow-query": Fault(
@@ -47,7 +51,8 @@ def apply_fault(verb: str, lab_name: str, state_dir: Path, node: str) -> str:
     fault = FAULTS[verb]
     cluster_file = get_lab_dir(lab_name, state_dir) / "cluster.toml"
     fault.apply(lab_name, state_dir, node)
-    result = fault.result.format(node)
+    is_balancer = find_node(node).role == "balancer"
+    result = (fault.balancer_result if is_balancer and fault.balancer_result else fault.result).format(node)
     try:
         with closing(Journal.open(select_state_dir(state_dir, cluster_file), lab_name)) as journal:
             journal.write_blocking(LabFaultChanged(message=result), action=f"lab {verb}", target=node)

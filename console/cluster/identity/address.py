@@ -11,6 +11,7 @@ ResolvedHosts = Mapping[str, frozenset[str]]
 HOST_CACHE_SIZE = 50_000
 """The same hosts occur in every snapshot."""
 LOCALHOST_IPS: ResolvedHosts = {"localhost": frozenset({"127.0.0.1", "::1"})}
+USUAL_LOOPBACK_IPS = ("127.0.0.1", "127.0.1.1")
 
 
 def split(address: str) -> tuple[str, int | None]:
@@ -52,6 +53,11 @@ def is_ip(host: str) -> bool:
 
 def is_loopback(host: str) -> bool:
     return ip_address(host).is_loopback if is_ip(host) else host == "localhost"
+
+
+def is_simulated_host(host: str) -> bool:
+    """At an unusual loopback address, such as 127.12.34.1, a test cluster simulates a host of its own."""
+    return host.startswith("127.") and host not in USUAL_LOOPBACK_IPS
 
 
 def get_dns_domain(host: str) -> str:

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from console.cluster.identity.address import is_ip, is_loopback, normalize_host, split
+from console.cluster.identity.address import is_ip, is_loopback, is_simulated_host, normalize_host, split
 from console.cluster.identity.machines import Machine
 from console.cluster.layout import Layout, NodeLine, ServiceIdentity
 
@@ -30,8 +30,6 @@ if TYPE_CHECKING:  # the first frame reads the cluster file, and must not wait f
     from console.cluster.views import HostView
 
 DEFAULT_SSH_PORT = 22
-USUAL_LOOPBACK_IPS = ("127.0.0.1", "127.0.1.1")
-"""At any other, such as 127.12.34.1, a test cluster simulates a host of its own."""
 
 
 class _Destination(NamedTuple):
@@ -137,7 +135,7 @@ def make_instance_id(machine: Machine, address: str) -> str:
     """
     if not machine.instance_id:
         return ""
-    simulated = (ip for ip in (address, machine.connected_ip) if ip.startswith("127.") and ip not in USUAL_LOOPBACK_IPS)
+    simulated = filter(is_simulated_host, (address, machine.connected_ip))
     return f"{machine.instance_id} {next(simulated, machine.hostname)}"
 
 

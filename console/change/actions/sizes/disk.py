@@ -11,6 +11,7 @@ from console.change.values.plan import Check, PlanError, Step
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.disk import DiskFacts, LayerKind, LayerSize
+from console.cluster.snapshot.machines import is_lab
 from console.cluster.snapshot.questions import DiskQuestion
 from console.values.bytesize import format_bytes, format_exact_bytes
 from console.values.immutable import Immutable
@@ -33,6 +34,17 @@ class DiskChange(Immutable):
     steps: tuple[Step, ...] = ()
 
 
+def _refuse_unconfigured_disk(snapshot: Snapshot, node: Node) -> Check:
+    name = f"disk of {node.name}"
+    if is_lab(snapshot.nodes):
+        actual = "the lab cannot resize a disk: its nodes use the disk of this machine"
+        return Check(
+            name=name, ok=False, actual=actual, expected="", fix="resize memory, CPUs, cache or workers instead"
+        )
+    limit = "configured with `disk` in its [[nodes]] table"
+    return Check(name=name, ok=False, actual="not configured", expected=limit, fix="add it to the cluster file")
+
+
 def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskChange:
     """One step for each layer that is too small, so the same size completes a partial change. Raises PlanError."""
     if not 0 <= size_bytes <= MAX_DISK_BYTES:
@@ -40,18 +52,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
     if not size_bytes:
         return DiskChange()
     if not node.has_disk_config:
-        limit = "configured with `disk` in its [[nodes]] table"
-        return DiskChange(
-            (
-                Check(
-                    name=f"disk of {node.name}",
-                    ok=False,
-                    actual="not configured",
-                    expected=limit,
-                    fix="add it to the cluster file",
-                ),
-            )
-        )
+        return DiskChange((_refuse_unconfigured_disk(snapshot, node),))
     inspection = snapshot.get_inspection(DiskQuestion(node.name))
     if (facts := inspection.disk) is None:
         return DiskChange((check_inspection_succeeded(inspection, ""),))

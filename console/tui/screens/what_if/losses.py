@@ -7,18 +7,20 @@ from rich.cells import cell_len
 from textual.binding import BindingType
 from textual.content import Content
 
-from console.cluster.verdict.topology import FailureDomain
+from console.cluster.snapshot.machines import is_lab
 from console.presentation.joined_readiness import JoinedRow
 from console.presentation.joined_tests import (
     Answer,
     count_passed_tests,
     list_domain_answers,
+    list_lab_answers,
     list_main_answers,
     list_passed_answers,
 )
 from console.presentation.readiness import FAILURE_TITLE, REBOOT_TITLE
 from console.presentation.rows import StatusLevel
 from console.tui.commands import make_bindings
+from console.tui.screens.what_if.assessment import Assessment
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_paragraph
 from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL, format_status
@@ -60,9 +62,10 @@ class LossesTable(Table):
         self.show(TableData("WHAT IF", summary, columns, rows, "the cluster file has no nodes"))
 
 
-def draw_tests(joined: JoinedRow, domains: Sequence[FailureDomain], width: int, height: int) -> list[Content]:
+def draw_tests(assessment: Assessment, joined: JoinedRow, width: int, height: int) -> list[Content]:
     """The tests that have passed are only counted, unless there is room for all of them."""
-    lines = _draw_answers([*list_main_answers(joined), *list_domain_answers(joined, domains)][: height + 1], width)
+    answers = list_lab_answers(joined) if is_lab(assessment.snapshot.nodes) else list_main_answers(joined)
+    lines = _draw_answers([*answers, *list_domain_answers(joined, assessment.domains)][: height + 1], width)
     passed = _draw_answers(list_passed_answers(joined)[: height + 1], width)
     if len(lines) + len(passed) <= height:
         return [*lines, *passed]

@@ -244,9 +244,9 @@ class WhatIfScreen(NodesView):
         height = max(1, self.app.size.height - used_height - other_height)
         title = ""
         lines = [] if self._assessment else [draw_note(" Reading the state of every node for the first time…")]
-        if joined := self._selected_loss:
+        if self._assessment and (joined := self._selected_loss):
             title = joined.format_names(width - 4)
-            lines = draw_tests(joined, self._assessment.domains if self._assessment else (), width - 1, height)
+            lines = draw_tests(self._assessment, joined, width - 1, height)
         elif line := self._selected_line:
             title, paragraphs = self._draw_place(line, width - 1)
             lines = [each for paragraph in paragraphs for each in paragraph.split("\n")]
