@@ -15,11 +15,11 @@ from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.history.samples import sum_known_values
 from console.cluster.replication.oplog import get_full_oplog_window_s
 from console.cluster.routing.serving import find_unusual_weights, format_weight
+from console.cluster.simulated_hosts import is_lab
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
 from console.cluster.snapshot.machines import (
     MachineNodes,
     find_shared_machine,
-    is_lab,
     list_machines,
     list_shared_machines,
 )
@@ -270,7 +270,7 @@ def _present_roles(node: Node) -> Phrase:
     return Phrase(" ".join(SHORT_NOUN_BY_ROLE[role] for role in node.roles), StatusLevel.QUIET)
 
 
-TABLE_BY_TIER = {
+TABLE_BY_TIER: dict[str, Callable[[Snapshot], TierTable]] = {
     "app": present_servers,
     "balancer": present_balancers,
     "replica_set": present_members,

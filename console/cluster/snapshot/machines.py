@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.cluster.identity.address import is_simulated_host
 from console.cluster.snapshot.node import Node
 from console.values.identity_cache import cache_by_identity
 from console.values.immutable import Immutable
@@ -60,16 +59,6 @@ def list_shared_machines(nodes: tuple[Node, ...]) -> Sequence[MachineNodes]:
     if not any(node.machine for node in nodes):
         return ()
     return [machine for machine in list_machines(nodes) if machine.is_shared]
-
-
-@cache_by_identity
-def is_lab(nodes: tuple[Node, ...]) -> bool:
-    """Whether one machine simulates all hosts. They still fail one by one, so each stays a machine for plans.
-
-    The boot ID tells a lab from tunnels to several real machines.
-    """
-    has_one_kernel = len({node.boot_id for node in nodes} - {""}) <= 1
-    return len(nodes) > 1 and has_one_kernel and all(is_simulated_host(node.address) for node in nodes)
 
 
 def find_shared_machine(nodes: tuple[Node, ...], node_name: str) -> MachineNodes | None:

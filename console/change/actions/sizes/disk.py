@@ -8,10 +8,10 @@ from console.change.operations.sizes.operations import GrowStorageLayer
 from console.change.operations.sizes.proofs import HasLayerSize
 from console.change.values.action import CurrentParameterValue
 from console.change.values.plan import Check, PlanError, Step
+from console.cluster.simulated_hosts import is_lab
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.disk import DiskFacts, LayerKind, LayerSize
-from console.cluster.snapshot.machines import is_lab
 from console.cluster.snapshot.questions import DiskQuestion
 from console.values.bytesize import format_bytes, format_exact_bytes
 from console.values.immutable import Immutable

@@ -7,7 +7,7 @@ from rich.cells import cell_len
 from textual.binding import BindingType
 from textual.content import Content
 
-from console.cluster.snapshot.machines import is_lab
+from console.cluster.simulated_hosts import is_lab
 from console.presentation.joined_readiness import JoinedRow
 from console.presentation.joined_tests import (
     Answer,
