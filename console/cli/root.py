@@ -97,7 +97,10 @@ def root(
     Without a command, the console opens. Without a terminal, the status is printed once.
     For the options of a command: watchkeeper COMMAND --help
     """
-    context.ensure_object(Settings).read_only |= read_only
+    settings = context.ensure_object(Settings)
+    settings.read_only |= read_only
+    settings.plain |= plain
+    settings.ascii_only |= ascii_only
     if operator is not None:
         os.environ["WATCHKEEPER_OPERATOR"] = operator
     if context.invoked_subcommand is not None:

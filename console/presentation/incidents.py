@@ -18,7 +18,7 @@ RECENT_INCIDENT_WINDOW = timedelta(days=1)
 RELATED_INCIDENT_WINDOW = timedelta(minutes=10)
 
 
-def present_incident(incident: Incident) -> list[Row]:
+def present_incident(incident: Incident, *, with_operators: bool = True) -> list[Row]:
     """Impact, cause, consequences, who did what, and what is not known."""
 
     def add_time(at: datetime, text: str) -> str:
@@ -33,7 +33,7 @@ def present_incident(incident: Incident) -> list[Row]:
         rows.append(Row("cause", incident.describe_evidence() or incident.cause.text))
         rows += present_evidence(incident.host_evidence, limit=1)
     rows += (Row("consequences", add_time(part.at, part.text)) for part in incident.consequences)
-    if incident.kind != "change":
+    if with_operators and incident.kind != "change":
         rows += (Row("operators", add_time(action.at, action.describe())) for action in incident.actions)
     for gap in incident.unobserved_periods:
         text = f"for {format_measured_duration(gap.duration_s)}: {gap.reason}"

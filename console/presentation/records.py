@@ -62,6 +62,10 @@ def label_record(record: Record) -> str:
     return RECORD_LABELS.get(type(record.event), re.sub(r"[._]", " ", record.kind.removeprefix("plan.")))
 
 
+def is_failure(record: Record) -> bool:
+    return bool(record.corruption_reason) or record.outcome in ("failure", "failed", "unknown", "refused")
+
+
 def present_verification(result: VerificationResult) -> list[Row]:
     """That the whole journal is unchanged, or its first problems."""
     if result.ok:

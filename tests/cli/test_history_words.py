@@ -1,4 +1,4 @@
-"""At a terminal, `timeline` and `journal` print words; without one, the lines that scripts read."""
+"""With `--plain` at a terminal, `timeline` and `journal` print words; without one, the lines that scripts read."""
 
 import os
 import pty
@@ -14,7 +14,7 @@ from plugins.memory import cluster_file
 
 def run_command(folder: Path, *words: str, at_terminal: bool) -> str:
     reader, writer = pty.openpty() if at_terminal else os.pipe()
-    options = "--cluster", str(folder / "memory.toml"), "--state-dir", str(folder)
+    options = "--plain", "--cluster", str(folder / "memory.toml"), "--state-dir", str(folder)
     subprocess.run([Path(sys.executable).with_name("watchkeeper"), *options, *words], stdout=writer, check=True)
     output = os.read(reader, 65536).decode()
     os.close(writer)

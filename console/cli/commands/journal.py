@@ -2,7 +2,7 @@
 
 import asyncio
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
 import click
@@ -49,6 +49,8 @@ from console.cli.common.echo import echo, echo_encoded_json, echo_json
 from console.cli.common.help import CommandGroup, NumberRange
 from console.cli.common.password_prompt import ask_for_secrets
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_settings, with_common_options
+from console.cli.output.history_page import lay_out_changes, lay_out_records
+from console.cli.output.page import can_show_page, get_page_width, print_page
 from console.cluster.text import clean, inflect, pluralize
 from console.instances.plugin_instances import PluginInstances
 from console.presentation.history import HistoryEntry
@@ -89,8 +91,9 @@ def show(as_json: bool = False, last: int = 50, changes: bool = False) -> None:
         if store is None:
             echo("the journal is empty: no changes were made from here", err=True)
         elif changes:
-            for change in reversed(list_past_changes(store.read_records())[:last]):
-                _print_change(change, as_json)
+            _print_changes(list_past_changes(store.read_records())[:last], as_json)
+        elif can_show_page() and not as_json:
+            print_page(lay_out_records(list(store.read_newest(last)), get_page_width()))
         else:
             for record in store.read_newest(last):
                 _print_record(record, as_json)
@@ -290,6 +293,14 @@ def _print_record(record: Record, as_json: bool) -> None:
     else:
         details = record.kind, "  ".join(filter(None, (subject, record.outcome))), summarize_record(record)
     echo(clean("  ".join((*columns, *filter(None, details))), limit=1000))
+
+
+def _print_changes(newest_first: Sequence[RunState], as_json: bool) -> None:
+    if newest_first and can_show_page() and not as_json:
+        print_page(lay_out_changes("This journal", newest_first, get_page_width()))
+    else:
+        for change in reversed(newest_first):
+            _print_change(change, as_json)
 
 
 def _print_change(change: RunState, as_json: bool) -> None:

@@ -15,7 +15,7 @@ from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.help import CommandGroup
 from console.cli.common.settings import JSON_OPTION, can_show_tui, get_settings, with_common_options
-from console.cli.output.tables import print_snapshot
+from console.cli.output.status_page import print_state
 from console.cli.output.traffic import describe_failures, summarize_traffic
 from console.cluster.snapshot import Health, Snapshot
 from console.config.clusterfile import ClusterFile
@@ -124,7 +124,7 @@ def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
             code = _run_console_with_tour(file, owns_lab)
         else:
             code = 0
-            print_snapshot(run_blocking(_wait_until_ready(file)))
+            print_state(run_blocking(_wait_until_ready(file)))
     finally:
         if owns_lab:
             cluster_lab.down("lab", state_dir)
@@ -169,7 +169,7 @@ async def _wait_until_ready(file: ClusterFile) -> Snapshot:
                         break
     if _is_in_service(snapshot):
         return snapshot
-    print_snapshot(snapshot)
+    print_state(snapshot)
     raise cluster_lab.LabError(
         f"The lab is running, but not all of it was in service within {READY_TIMEOUT_S:.0f} s. "
         "Try again when the machine is less busy"

@@ -12,6 +12,8 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import Command
 from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cli.output import tables
+from console.cli.output.page import can_show_page, get_page_width, print_page
+from console.cli.output.readiness_page import lay_out_readiness
 from console.cluster.findings.accepted_risks import UNKNOWN_SUBJECT_CODE
 from console.cluster.findings.console_state import detect_nodes_not_read_yet
 from console.cluster.incidents.incident import Incident
@@ -45,8 +47,8 @@ from console.values.times import format_time
 def readiness(as_json: bool) -> None:
     """Test whether the next failure or reboot would be survived.
 
-    It only reads. Exit code 3 if a test has failed and is not accepted, if requests or writes fail, or if a finding is
-    critical.
+    It only reads. At a terminal it prints a summary and the failed tests; otherwise, and with --plain, every test.
+    Exit code 3 if a test has failed and is not accepted, if requests or writes fail, or if a finding is critical.
     """
     snapshot, incidents = run_blocking(_test_cluster(get_settings().read_cluster_file()))
     drills = DrillHistory(get_settings().state_dir, snapshot.cluster).list_takeovers()
@@ -56,6 +58,8 @@ def readiness(as_json: bool) -> None:
             echo(f"Warning: {finding.message}", err=True)
     if as_json:
         echo_json(readiness_to_json(report, snapshot))
+    elif can_show_page():
+        print_page(lay_out_readiness(report, snapshot, get_page_width()))
     else:
         _print_summary(report, snapshot)
         _print_tests(report, snapshot)

@@ -16,7 +16,7 @@ from console.cli.common.settings import (
     get_settings,
     with_common_options,
 )
-from console.cli.output.tables import print_snapshot
+from console.cli.output.status_page import print_state
 from console.cluster.events.grouping import EventLog
 from console.config.clusterfile import ClusterFile
 from console.presentation.status_json import change_to_json, status_to_json
@@ -121,7 +121,7 @@ def _print_moment(player: Player, moment: ReplayPosition, as_json: bool) -> None
     echo(f"REPLAY, not the current state; recorded from {format_time(first)} to {format_time(last, now=first)}")
     for note in notes:
         echo(f"note: {note}")
-    print_snapshot(moment.snapshot)
+    print_state(moment.snapshot)
     echo("last events:" if changes else "no event in the hour before")
     for event in reversed(list(EventLog(changes))[:MAX_PRINTED_EVENTS]):
         echo(f"  {format_time_of_day(event.at)}  {event.message}")

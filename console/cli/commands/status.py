@@ -14,7 +14,8 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import Command
 from console.cli.common.password_prompt import ask_for_passwords
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
-from console.cli.output.tables import print_findings, print_service_status, print_snapshot
+from console.cli.output.status_page import print_state
+from console.cli.output.tables import print_findings, print_service_status
 from console.cluster.availability.scattered_errors import MAX_SAMPLE_S
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.timeline_entry import TimelineEntry
@@ -63,7 +64,7 @@ def print_status(file: ClusterFile, as_json: bool = False) -> None:
     if as_json:
         echo_json(status_to_json(snapshot))
     else:
-        print_snapshot(snapshot)
+        print_state(snapshot)
 
 
 @click.command(cls=Command)
@@ -232,7 +233,7 @@ async def _watch_status(file: ClusterFile, as_json: bool) -> None:
             else:
                 if get_settings().background_loop is None:
                     click.clear()
-                print_snapshot(snapshot)
+                print_state(snapshot)
 
 
 async def _print_events(file: ClusterFile, as_json: bool, seconds: float | None) -> None:

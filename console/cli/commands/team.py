@@ -1,7 +1,7 @@
 """The runs of other operators on the command line: the command `journal team`, and the question before a takeover."""
 
 import sys
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Collection, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, redirect_stdout, suppress
 from functools import partial
 
@@ -17,9 +17,12 @@ from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
+from console.cli.output.history_page import lay_out_changes, lay_out_records
+from console.cli.output.page import BLANK_LINE, can_show_page, get_page_width, lay_out_status, print_page
 from console.cli.output.tables import print_sections
 from console.cluster.text import clean
 from console.presentation.records import change_to_json, summarize_change, summarize_record
+from console.presentation.rows import Status, StatusLevel
 from console.presentation.team import present_takeover
 from console.session import Session
 from console.system.error import OperatorError
@@ -137,27 +140,46 @@ async def _print_changes(as_json: bool) -> None:
         if board.problem or not board.is_supported:
             raise UsageError(clean(f"Cannot read the changes of the team: {board.problem or UNSUPPORTED_REASON}", 1000))
         works = {work.id: work for work in board.list_runs()}
-        for change in reversed(list_shared_changes(works.values())):
-            if as_json:
-                work = works.get(change.run_id)
-                state = {"owner": work.owner, "position": work.progress_text} if work and work.is_unfinished else None
-                echo_json({**change_to_json(change), "run": change.run_id, "unfinished": state})
-            else:
-                echo(clean(f"{change.run_id}  {summarize_change(change)}", limit=1000))
         if not works:
             echo("no changes were shared yet", err=True)
-        for unfinished in board.list_unfinished_runs():
-            echo(clean(_describe_work(unfinished), limit=1000), err=as_json)
+        if works and can_show_page() and not as_json:
+            _print_changes_page(session.cluster, works.values(), board.list_unfinished_runs())
+        else:
+            _print_change_lines(works, board.list_unfinished_runs(), as_json)
         for check in check_cluster_files_match(board, session.file.layout):
             echo(f"warning: {check.describe()}", err=True)
         _print_problems(session)
+
+
+def _print_changes_page(cluster: str, works: Iterable[SharedRun], unfinished: Iterable[SharedRun]) -> None:
+    width = get_page_width()
+    for work in unfinished:
+        level = StatusLevel.CHANGING if work.is_running else StatusLevel.WARNING
+        print_page([*lay_out_status(Status(_describe_work(work), level), width), BLANK_LINE])
+    print_page(lay_out_changes(f"All operators of {cluster}", list_shared_changes(works), width))
+
+
+def _print_change_lines(works: Mapping[str, SharedRun], unfinished: Iterable[SharedRun], as_json: bool) -> None:
+    for change in reversed(list_shared_changes(works.values())):
+        if as_json:
+            work = works.get(change.run_id)
+            state = {"owner": work.owner, "position": work.progress_text} if work and work.is_unfinished else None
+            echo_json({**change_to_json(change), "run": change.run_id, "unfinished": state})
+        else:
+            echo(clean(f"{change.run_id}  {summarize_change(change)}", limit=1000))
+    for work in unfinished:
+        echo(clean(_describe_work(work), limit=1000), err=as_json)
 
 
 async def _print_steps(run: str, as_json: bool) -> None:
     records = await _read_team_records(run)
     if not records:
         raise UsageError(f"No shared run '{clean(run)}'; `watchkeeper journal team` lists them")
-    for record in [record for record in records if record.run_id == run] or records:
+    records = [record for record in records if record.run_id == run] or records
+    if can_show_page() and not as_json:
+        print_page(lay_out_records(records, get_page_width()))
+        return
+    for record in records:
         if as_json:
             echo_json(record)
             continue

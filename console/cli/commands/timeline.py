@@ -15,6 +15,8 @@ from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import Command
 from console.cli.common.settings import DurationRange, get_settings, with_common_options
+from console.cli.output.history_page import lay_out_history
+from console.cli.output.page import can_show_page, get_page_width, print_page
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.incidents.tracker import IncidentTracker
@@ -61,10 +63,10 @@ def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float
     elif as_json:
         for row in rows:
             echo_json(incident_to_json(row))
+    elif can_show_page() and (entries := _read_history(file, state_dir, rows)):
+        print_page(lay_out_history(file.table.name, entries, get_page_width(), with_events=with_events))
     elif sys.stdout.isatty() and not with_events:
-        journal = JournalHistory(state_dir, file.table.name)
-        journal.read_new(None)
-        for line in format_history(build_history(rows, journal.changes)):
+        for line in format_history(_read_history(file, state_dir, rows)):
             echo(clean(line, limit=1000))
     else:
         for line in format_timeline(rows, with_events=with_events):
@@ -84,7 +86,7 @@ def read_incidents(file: ClusterFile, state_dir: Path, seconds: float | None = N
 
 
 def format_history(entries: Sequence[HistoryEntry]) -> Iterable[str]:
-    """For people: one line for each entry, as on the screen, and the details of each incident."""
+    """For `--plain` at a terminal: one line for each entry, as on the screen, and the details of each incident."""
     for entry in entries:
         yield f"  └ {entry.summary}" if entry.parent else entry.summary
         if entry.incident and entry.is_incident:
@@ -105,6 +107,12 @@ def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> I
                 label = detail.label
     if not rows:
         yield EMPTY_TIMELINE_TEXT
+
+
+def _read_history(file: ClusterFile, state_dir: Path, rows: Sequence[Incident]) -> list[HistoryEntry]:
+    journal = JournalHistory(state_dir, file.table.name)
+    journal.read_new(None)
+    return build_history(rows, journal.changes)
 
 
 async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) -> IncidentTracker:

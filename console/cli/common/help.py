@@ -15,7 +15,7 @@ class Command(click.Command):
         if examples := EXAMPLES_BY_COMMAND.get(name_command(context)):
             with formatter.section("Examples"):
                 for purpose, arguments in examples.items():
-                    formatter.write_text(f"{purpose}:")
+                    formatter.write(f"  {purpose}:\n")
                     formatter.write(f"    watchkeeper {arguments}\n")  # not wrapped, so that it can be copied
 
 

@@ -71,6 +71,8 @@ class Settings:
     cluster: str | None = None
     state_dir_option: Path | None = None
     read_only: bool = False
+    plain: bool = False
+    ascii_only: bool = False
     background_loop: "BackgroundLoop | None" = None
     """The event loop of the plain prompt, which runs in another thread."""
     session: "Session | None" = None

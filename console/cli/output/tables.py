@@ -61,21 +61,31 @@ def describe_tolerance(snapshot: Snapshot) -> str:
     return f"can lose: {counts}{condition}"
 
 
+def describe_cluster(snapshot: Snapshot) -> str:
+    """Its name and environment, and when it was read."""
+    environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
+    return f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"
+
+
+def describe_lease(snapshot: Snapshot) -> str:
+    """Who is changing the cluster; empty if nobody holds the lease."""
+    if (lease := snapshot.lease) is None:
+        return ""
+    details = f"run {lease.run}, {snapshot.lease_expiry_text}"
+    return f"{lease.owner} is changing the cluster: {lease.says} ({details}): {lease.reason}"
+
+
 def print_snapshot(snapshot: Snapshot) -> None:
     """Print the three tiers, how many nodes can be lost, and the findings."""
-    environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
-    print_line(make_text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
+    print_line(make_text(describe_cluster(snapshot)))
     print_line(make_text(describe_tolerance(snapshot)))
     print_service_status(snapshot)
     for tier in ("app", "balancer", "replica_set"):
         print_tier(snapshot, tier)
     for hold in snapshot.holds:
         print_line(make_text(describe_hold(snapshot, hold, snapshot.at)))
-    if lease := snapshot.lease:
-        details = f"run {lease.run}, {snapshot.lease_expiry_text}"
-        print_line(
-            make_text(f"{lease.owner} is changing the cluster: {lease.says} ({details}): {lease.reason}", "warning")
-        )
+    if snapshot.lease:
+        print_line(make_text(describe_lease(snapshot), "warning"))
     print_findings(snapshot.findings, snapshot)
 
 

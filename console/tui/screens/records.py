@@ -12,7 +12,13 @@ from textual.content import Content
 from console.change.journal import JOURNAL_FILE, Record, RunState, verify_chain
 from console.cluster.text import pluralize
 from console.presentation.history import HistoryEntry, present_entry
-from console.presentation.records import label_record, present_record, present_verification, summarize_record
+from console.presentation.records import (
+    is_failure,
+    label_record,
+    present_record,
+    present_verification,
+    summarize_record,
+)
 from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
@@ -94,10 +100,9 @@ class JournalRecordsScreen(ListView[Record]):
 
 
 def _make_cells(record: Record) -> tuple[Cell, ...]:
-    has_failed = record.corruption_reason or record.outcome in ("failure", "failed", "unknown", "refused")
     return (
         Cell(format_time_of_day(record.at, zone=False), styles.MUTED),
-        Cell(label_record(record), styles.DOWN if has_failed else ""),
+        Cell(label_record(record), styles.DOWN if is_failure(record) else ""),
         Cell(str(record.step or "")),
         Cell(summarize_record(record)),
     )

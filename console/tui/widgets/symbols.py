@@ -8,25 +8,27 @@ from console.presentation.states import (
     SPARE_NODE_STATUS,
     STATUS_BY_HEALTH,
 )
+from console.presentation.symbols import SYMBOL_BY_LEVEL, SYMBOL_BY_MEMBER_STATE
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell
 from console.values.outcome import Outcome
 
-SYMBOL_BY_STATUS_LEVEL = {
-    StatusLevel.PLAIN: Cell(" "),
-    StatusLevel.PROMINENT: Cell(" ", styles.BOLD),
-    StatusLevel.QUIET: Cell("·", styles.MUTED),
-    StatusLevel.INFO: Cell("·", styles.INACTIVE),
-    StatusLevel.OK: Cell("●", styles.UP),
-    StatusLevel.CHANGING: Cell("◎", styles.CHANGING),
-    StatusLevel.OFF: Cell("○", styles.INACTIVE),
-    StatusLevel.WARNING: Cell("▲", styles.WARNING),
-    StatusLevel.FAILED: Cell("■", styles.DOWN),
-    StatusLevel.UNKNOWN: Cell("?", styles.UNKNOWN),
+STYLE_BY_STATUS_LEVEL = {
+    StatusLevel.PLAIN: "",
+    StatusLevel.PROMINENT: styles.BOLD,
+    StatusLevel.QUIET: styles.MUTED,
+    StatusLevel.INFO: styles.INACTIVE,
+    StatusLevel.OK: styles.UP,
+    StatusLevel.CHANGING: styles.CHANGING,
+    StatusLevel.OFF: styles.INACTIVE,
+    StatusLevel.WARNING: styles.WARNING,
+    StatusLevel.FAILED: styles.DOWN,
+    StatusLevel.UNKNOWN: styles.UNKNOWN,
 }
+SYMBOL_BY_STATUS_LEVEL = {level: Cell(SYMBOL_BY_LEVEL[level], style) for level, style in STYLE_BY_STATUS_LEVEL.items()}
 MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
-    MemberState.PRIMARY: Cell("◆", styles.KEY_HINT),
-    MemberState.ARBITER: Cell("○", styles.UP),
+    MemberState.PRIMARY: Cell(SYMBOL_BY_MEMBER_STATE[MemberState.PRIMARY], styles.KEY_HINT),
+    MemberState.ARBITER: Cell(SYMBOL_BY_MEMBER_STATE[MemberState.ARBITER], styles.UP),
 }
 """The states with a symbol of their own."""
 

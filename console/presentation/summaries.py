@@ -1,0 +1,108 @@
+"""The state of the cluster and of each tier in a few words, as the head of the dashboard has them."""
+
+from collections.abc import Sequence
+
+from console.cluster.snapshot import (
+    Availability,
+    Balancer,
+    FaultTolerance,
+    Health,
+    Node,
+    ReplicaSet,
+    ServiceAvailability,
+    Snapshot,
+    SuccessState,
+)
+from console.cluster.text import pluralize
+from console.cluster.verdict.verdict import Condition, Verdict
+from console.presentation.rows import Status, StatusLevel, format_number
+from console.presentation.tiers import Phrase
+
+LEVEL_BY_CONDITION = {
+    Condition.READING: StatusLevel.CHANGING,
+    Condition.HEALTHY: StatusLevel.OK,
+    Condition.DEGRADED: StatusLevel.WARNING,
+    Condition.CRITICAL: StatusLevel.FAILED,
+    Condition.NOT_SERVING: StatusLevel.FAILED,
+    Condition.NO_PRIMARY: StatusLevel.FAILED,
+    Condition.NO_MAJORITY: StatusLevel.FAILED,
+    Condition.UNKNOWN: StatusLevel.UNKNOWN,
+}
+
+
+def summarize_verdict(verdict: Verdict) -> Status:
+    """An orderly handover is a change, and no fault."""
+    return Status(
+        verdict.label, StatusLevel.CHANGING if verdict.switch_label else LEVEL_BY_CONDITION[verdict.condition]
+    )
+
+
+def summarize_service(service: ServiceAvailability, *, figures: bool) -> list[Phrase]:
+    """`requests ok 238/s` and `writes fail`."""
+    if service.requests.state == service.writes.state == SuccessState.NOT_MEASURED:
+        return [_summarize_answer("requests and writes", service.requests, figures=False)]
+    return [_summarize_answer(name, answer, figures=figures) for name, answer in service.by_name.items()]
+
+
+def summarize_tolerance(limit: FaultTolerance) -> str:
+    """`can lose 1 balancer, 2 servers, 1 member`; or the machines, if they have several roles."""
+    condition = " (if clients switch)" if limit.must_clients_switch else ""
+    if limit.machines is not None:
+        text = f"can lose {pluralize(limit.machines, 'machine')}{condition}"
+        return text if limit.machines else "cannot lose another machine"
+    balancers = [pluralize(limit.balancers, "balancer") + condition] if limit.are_balancers_known else []
+    counts = *balancers, pluralize(limit.app_servers, "server"), pluralize(limit.members, "member")
+    return f"can lose {', '.join(counts)}"
+
+
+def count_serving(snapshot: Snapshot) -> Phrase:
+    servers = snapshot.app_servers
+    some_unknown = any(server.health is Health.UNKNOWN for server in servers)
+    return _summarize_ratio(sum(server.is_serving for server in servers), len(servers), "serving", some_unknown)
+
+
+def count_healthy(nodes: Sequence[Balancer | Node], label: str) -> Phrase:
+    healths = [node.health for node in nodes]
+    return _summarize_ratio(healths.count(Health.UP), len(nodes), label, Health.UNKNOWN in healths)
+
+
+def count_votes(replica_set: ReplicaSet) -> Phrase:
+    if replica_set.members and not replica_set.is_known:
+        return Phrase("not read yet", StatusLevel.UNKNOWN)
+    some_unknown = any(member.health is Health.UNKNOWN for member in replica_set.members)
+    votes = _summarize_ratio(replica_set.voters_up, replica_set.votes, "votes", some_unknown)
+    lacks_majority = not some_unknown and replica_set.voters_up < replica_set.majority
+    return Phrase(votes.text, StatusLevel.FAILED) if lacks_majority else votes
+
+
+def _summarize_ratio(good: int, total: int, label: str, some_unknown: bool) -> Phrase:
+    """`2 of 3 up`; empty when there are none."""
+    if not total:
+        return Phrase("")
+    text = f"{good} of {total} {label}"
+    if good == total:
+        return Phrase(text, StatusLevel.QUIET)
+    if some_unknown:
+        return Phrase(text if good else "unknown", StatusLevel.UNKNOWN)
+    return Phrase(text, StatusLevel.WARNING if good else StatusLevel.FAILED)
+
+
+def _summarize_answer(name: str, answer: Availability, *, figures: bool) -> Phrase:
+    """`requests ok 238/s`, `66 % of requests fail`, `requests wait, 1 failed`."""
+    outcome = "wait" if answer.is_waiting else "fail"
+    if name == "requests" and answer.is_waiting and answer.traffic.failed:
+        outcome += f", {answer.traffic.failed} failed"
+    match answer.result:
+        case SuccessState.YES:
+            response_ms = answer.traffic.response_ms if name == "requests" else None
+            values = filter(None, (answer.headline_value, format_number(response_ms, "{:.0f} ms", "")))
+            return Phrase(f"{name} ok {', '.join(values) if figures else ''}".rstrip())
+        case SuccessState.PARTLY:
+            share = f"{answer.headline_value} of" if answer.headline_value else "some"
+            return Phrase(f"{share} {name} {outcome}", StatusLevel.FAILED)
+        case SuccessState.NO:
+            return Phrase(f"{name} {outcome}", StatusLevel.WARNING if answer.is_waiting else StatusLevel.FAILED)
+        case SuccessState.NOT_MEASURED if answer.is_recovering:
+            return Phrase(f"{name} recovering", StatusLevel.WARNING)
+        case SuccessState.NOT_MEASURED:
+            return Phrase(f"{name} not measured", StatusLevel.QUIET)
