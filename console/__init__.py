@@ -2,7 +2,7 @@
 
 Plugins observe the cluster. `polling` reads them, and `cluster` turns their observations into immutable snapshots with
 findings and a verdict. `change` makes plans from snapshots and runs them. The front ends `cli` and `tui` only show
-snapshots and the events of a run. docs/explanation/architecture.md describes every package.
+snapshots and the events of a run. docs/development/architecture.md describes every package.
 """
 
 __version__ = "0.6.0"

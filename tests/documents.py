@@ -115,10 +115,10 @@ GENERATED: dict[str, Callable[[], str]] = {
 """By the name in the comments around a part."""
 PAGES = {
     "actions": DOCS / "reference/actions.md",
-    "api": DOCS / "reference/plugin-api.md",
-    "faults": DOCS / "project/measurements.md",
+    "api": DOCS / "development/plugin-api.md",
+    "faults": DOCS / "development/testing.md",
     "findings": DOCS / "reference/findings.md",
-    "keys": DOCS / "reference/keys.md",
+    "keys": DOCS / "reference/screens.md",
     "options": DOCS / "reference/actions.md",
 }
 

@@ -32,6 +32,7 @@ IN_MEMORY = "memory"
 PLACEHOLDER = re.compile("COMMAND|ACTION")
 OPTIONS_OF_OTHER_PROGRAMS = (
     "--configExpand",
+    "--contract-table",
     "--cpu-quota",
     "--replSet",
     "--rm",
@@ -105,10 +106,10 @@ def test_every_path_of_the_source_in_a_sentence_exists() -> None:
 
 
 def test_the_manual_uses_the_words_of_the_glossary() -> None:
-    rows = re.findall(r"^\| .+ \| (.+) \|$", section("reference/glossary", "## One word for one thing"), re.MULTILINE)
+    rows = re.findall(r"^\| .+ \| (.+) \|$", section("development/wording", "## One word for one thing"), re.MULTILINE)
     replaced = re.compile(rf"\b({'|'.join(', '.join(rows[1:]).split(', '))})s?\b", re.IGNORECASE)
     names_and_generated_parts = re.compile(r"<!-- (\w+) -->.*<!-- /\1 -->|`[^`]*`|\]\([^)]*\)", re.DOTALL)
-    pages = {ROOT / "README.md", *DOCS.rglob("*.md")} - {DOCS / "reference/glossary.md"}
+    pages = {ROOT / "README.md", *DOCS.rglob("*.md")} - {DOCS / "development/wording.md"}
     found = {path.name: replaced.findall(names_and_generated_parts.sub("", read_prose(path))) for path in pages}
     assert {name: words for name, words in found.items() if words} == {}
 
@@ -176,7 +177,7 @@ def test_every_runbook_condition_and_selector_is_listed() -> None:
 
 
 def test_the_runbook_example_is_valid() -> None:
-    [text] = re.findall(r"```toml\n(#:schema .*?)```", page("how-to/write-a-runbook"), re.DOTALL)
+    [text] = re.findall(r"```toml\n(#:schema .*?)```", page("reference/runbooks"), re.DOTALL)
     Runbook.decode("example", text, Path("example.toml"))
     assert Draft202012Validator(make_schema()).is_valid(tomllib.loads(text))
 

@@ -10,7 +10,7 @@ import pytest
 from console.cli.root import root
 from tests.screens.approved import APPROVED, ROOT, SCREENSHOTS, extract_text
 
-GLOSSARY = Path(__file__).parents[1] / "docs/reference/glossary.md"
+GLOSSARY = Path(__file__).parents[1] / "docs/development/wording.md"
 PYTHON_VALUE = r"(?<=[a-z:=] )(None|True|False)\b|\b[A-Z]\w+\(\w+=|<\w+(\.\w+)+|\['"
 STAGE_KEY = r"\b\d+/[a-z][\w-]*/\d+\b"
 FIXED_NAMES = re.compile(

@@ -7,7 +7,7 @@ from functools import cache
 
 from msgspec.structs import replace
 
-from console.manual.keywords import load_keywords
+from console.manual.keywords import load_keywords, load_moved_topics
 from console.manual.markup import format_row, list_table_rows, make_topic_name, unfold_tables
 from console.manual.search import MIN_SIMILARITY, list_search_words, search_topics
 from console.manual.topics import KIND_BY_TABLE, Topic, split_page
@@ -15,6 +15,8 @@ from console.ports.plugins import find_bundled_dir
 from console.presentation.search import SYNONYMS
 
 CONTENTS = "contents"
+UNSEARCHED_KIND = "development"
+"""Pages for developers are shown only by their names, because they use the words of all others."""
 MAX_MATCHES = 7
 MAX_MATCHES_PER_PAGE = 2
 MAX_RELATED_TOPICS = 3
@@ -31,17 +33,21 @@ class Manual:
                 if first := self.topics.get(topic.name):  # such as a guide that has the name of its runbook
                     topic = replace(first, text=f"{first.text}\n{topic.text}")
                 self.topics[topic.name] = topic
+        self._searched_topics = {name: topic for name, topic in self.topics.items() if topic.kind != UNSEARCHED_KIND}
 
     def find(self, typed: str) -> Topic | None:
-        """The topic with this name or path, with its complete text for a terminal. A guide precedes the reference."""
+        """The topic that has or had this name or path, with its text for a terminal. A guide precedes the reference."""
         name = "-".join(typed.lower().split())
-        topic = self.topics.get(make_topic_name(name) if ".md" in name or "#" in name else name)
+        if ".md" in name or "#" in name:
+            name = make_topic_name(name)
+        topic = self.topics.get(load_moved_topics().get(name, name))
         if topic is None:
             return None
         parts = [topic.text]
         guide = self._find_guide(topic) if topic.kind in ("action", "runbook") else None
         if guide:
-            parts.append(f"## Guide: [{guide.title}]({guide.name})\n{guide.own_text}\n## Reference\n")
+            guide_text = f"## Guide: [{guide.title}]({guide.name})\n{guide.own_text}"
+            parts = [f"# {topic.title}\n", guide_text, "## Reference\n", topic.own_text]
         if topic.kind == "action":
             parts += self._describe_action(topic.name)
         if topic.kind == "runbook":
@@ -53,7 +59,7 @@ class Manual:
     def search(self, query: str) -> dict[Topic, str]:
         """The best topics, each with an excerpt. Those whose name may have been misspelt come first."""
         excerpts = {self.topics[name]: "" for name in self.list_nearest_names(query, MIN_SIMILARITY)}
-        for match in search_topics(query, self.topics.values(), self._list_synonyms()):
+        for match in search_topics(query, self._searched_topics.values(), self._list_synonyms()):
             same_page = [topic for topic in excerpts if topic.page_name == match.topic.page_name]
             if len(excerpts) < MAX_MATCHES and len(same_page) < MAX_MATCHES_PER_PAGE:
                 excerpts[match.topic] = match.excerpt
@@ -63,12 +69,12 @@ class Manual:
         return [topic.name for topic in self._list_topics("tutorial", "how-to") if topic.name == topic.page_name]
 
     def list_nearest_names(self, typed: str, min_similarity: float = 0.0) -> list[str]:
-        return get_close_matches(typed.lower(), self.topics, cutoff=min_similarity)
+        return get_close_matches(typed.lower(), self._searched_topics, cutoff=min_similarity)
 
     def _list_synonyms(self) -> dict[str, str]:
-        """Those of the glossary, and those of the finder that are not already in the title of a topic."""
+        """Those of the page on wording, and those of the finder that are not already in the title of a topic."""
         synonyms = {word: others for word, others in SYNONYMS.items() if word not in self.topics}
-        for (_, word), (_, cell) in list_table_rows(self.topics["glossary/one-word-for-one-thing"].text):
+        for (_, word), (_, cell) in list_table_rows(self.topics["wording/one-word-for-one-thing"].text):
             single_words = [other for other in cell.split(", ") if other.isalpha()]
             synonyms[word] = " ".join([synonyms.get(word, ""), *single_words])
         return synonyms

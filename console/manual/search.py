@@ -4,7 +4,7 @@ Readers do not know the words of the manual, so any word or its synonym may matc
 
 - it has more of the typed words, above all the rare ones, or has them next to each other;
 - they are in its title, in its keywords, or in the links that lead to it;
-- it is a guide, and not a page for developers.
+- it is a guide.
 """
 
 import math
@@ -23,7 +23,7 @@ from console.presentation.search import IGNORED_WORDS, SYNONYMS, split_words
 
 TITLE_WEIGHT = 6.0
 WEIGHT_BY_KIND = {"how-to": 1.3, "action": 1.3, "runbook": 1.3, "project": 0.5, "docs": 0.5}
-WEIGHT_BY_PAGE = dict.fromkeys(("architecture", "glossary", "json", "plugin-api", "write-a-plugin"), 0.5)
+WEIGHT_BY_PAGE = dict.fromkeys(("glossary", "json", "write-a-plugin"), 0.5)
 """These pages use the words of all others."""
 MIN_PREFIX_LENGTH = 5
 """A word of this length also finds longer ones: `switch` finds `switchover`."""

@@ -15,6 +15,7 @@ from console.change.planning.plan_storage import encode_plan, index_classes_by_t
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan
 from console.change.values.proof import Proof
+from console.manual.manual import load_manual
 from console.ports import protocols
 from tests.api_reference import NAMES
 from tests.change.planning.stored_plans import built, plan_with
@@ -67,6 +68,7 @@ def record(release: str, previous: str) -> None:
         "plan": encode_plan(plan_with()),
         "fields": describe_fields(OTHER_STORED_TYPES),
         "documents": describe_documents(release, previous),
+        "topics": sorted(load_manual().topics),
     }
     record_fields()
     for name, value in files.items():

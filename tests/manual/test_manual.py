@@ -49,21 +49,22 @@ def test_every_guide_has_keywords_and_all_keywords_have_a_topic() -> None:
 
 
 def test_a_finding_links_to_the_guide_that_has_it_as_a_keyword() -> None:
-    assert "(recover-a-majority/there-is-no-primary)" in read("no primary")
+    assert "(repair-the-replica-set/there-is-no-primary)" in read("no primary")
 
 
 def test_an_action_has_its_guide_but_not_one_that_only_uses_it() -> None:
     assert "## Guide: [Move the Primary]" in read("step-down")
-    assert "## Guide: [Recover a lost majority]" not in read("start")
+    assert "Recover a lost majority]" not in read("start").partition("## See also")[0]
 
 
 def test_the_guide_precedes_the_reference() -> None:
     text = read("drain")
-    assert text.index("watchkeeper run drain app2") < text.index("## Reference") < text.index("rolls back")
+    assert text.startswith("# Action drain\n\n## Guide")
+    assert text.index("watchkeeper run drain app2") < text.index("## Reference") < text.index("Capability")
 
 
 def test_a_topic_links_to_the_reference_that_names_it() -> None:
-    assert "(ssh/if-the-tunnel-is-lost)" in read("tunnel-lost")
+    assert "(host-checks/how-the-standby-is-tested)" in read("standby-failing")
     assert "(permissions/maintenance)" in read("rotate-certificates")
 
 
@@ -80,14 +81,21 @@ def test_a_page_is_adapted_to_the_terminal_except_for_its_code() -> None:
     assert manual.find("a").text == f"# A\n{code}*if:* **`a|b`**  \n*then:* [there](b/c)\n\nnews (`CHANGELOG.md`)\n"
 
 
+def test_pages_for_developers_are_shown_but_not_searched() -> None:
+    assert "class" in read("plugin-api")
+    found = load_manual().search("write a plugin: architecture, simulation, api")
+    assert "write-a-plugin" in {topic.page_name for topic in found}
+    assert "development" not in {topic.kind for topic in found}
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("query", "name"),
     [
         pytest.param("renewing certificates", "renew-a-certificate", id="stems"),
         pytest.param("interrupted change", "resume-a-run", id="glossary"),
-        pytest.param("our users get a 502", "read-the-errors/clients-get-502-503-or-504", id="symptom"),
-        pytest.param("add a third web server", "add-a-node", id="task"),
+        pytest.param("our users get a 502", "find-the-cause/clients-get-502-503-or-504", id="symptom"),
+        pytest.param("add a third web server", "add-a-node/add-an-application-server", id="task"),
         pytest.param("vip", "move-address", id="words of the finder"),
         pytest.param("member-laggign", "member-lagging", id="misspelt name"),
         pytest.param("set up a webhok", "recording/webhook", id="misspelt word"),

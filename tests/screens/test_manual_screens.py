@@ -49,7 +49,7 @@ PAGES = {
     "docs/how-to/drain-a-server.md": GUIDE,
     "docs/reference/actions.md": ACTIONS,
     "docs/reference/findings.md": FINDINGS,
-    "docs/reference/glossary.md": "# Glossary\n\n## One word for one thing\n",
+    "docs/development/wording.md": "# Wording\n\n## One word for one thing\n",
 }
 
 

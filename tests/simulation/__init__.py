@@ -1,1 +1,1 @@
-"""The real console on a simulated site, judged by what its clients get; see docs/project/simulation.md."""
+"""The real console on a simulated site, judged by what its clients get; see docs/development/simulation.md."""

@@ -29,7 +29,7 @@ async def test_a_plan_keeps_what_was_typed_while_its_page_is_read() -> None:
         ("r", "add-capacity"),
         ("r enter", "add-capacity"),
         ("u", "resume-a-run"),
-        ("t", "contents"),
+        ("t", "check-readiness"),
     ],
 )
 async def test_each_screen_opens_its_topic(keys: str, topic: str) -> None:

@@ -113,7 +113,10 @@ def detect_stalled_disk(snapshot: Snapshot) -> Iterator[Finding]:
     critical=FindingRank.OUTAGE,
     layer=Layer.MEMBER,
     step="find the oldest running operation on {subject} (`o`)",
-    advice="[end the oldest running operation](../how-to/end-a-slow-query.md); if nothing runs, check the disk",
+    advice=(
+        "[end the oldest running operation](../how-to/find-the-cause.md#end-a-slow-query); "
+        "if nothing runs, check the disk"
+    ),
 )
 def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     """Operations are waiting on the Primary, and writes have stopped or no server answers in time.

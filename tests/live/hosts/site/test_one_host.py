@@ -23,7 +23,7 @@ from tests.live.hosts.site.web_servers import CA_PATH, CERTIFICATE_PATH, HOST_NA
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
-GUIDE = list(list_shell_lines(CHECKOUT / "docs/tutorial/passwork.md"))
+GUIDE = list(list_shell_lines(CHECKOUT / "docs/how-to/connect-a-cluster.md"))
 ANSWERS = (("Other load balancers", "lb2"), *LOGIN_ANSWERS, ("Is this right", ""))
 PASSWORDS = {"sudo password": SUDO_PASSWORD, "MongoDB password": DATABASE_PASSWORD}
 COMPLETE_DASHBOARD = r"(?s)HEALTHY +requests ok.*writes ok.*2 of 2 up.*◆ IP.*2 of 2 serving.*3 of 3 votes"

@@ -17,8 +17,7 @@ from tests.live.hosts.site.terminal import CommandLine, type_line
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1500)]
 
-GUIDE = list(list_shell_lines(CHECKOUT / "docs/tutorial/passwork.md"))
-CONNECTION_GUIDE = list(list_shell_lines(CHECKOUT / "docs/how-to/connect-a-cluster.md"))
+GUIDE = list(list_shell_lines(CHECKOUT / "docs/how-to/connect-a-cluster.md"))
 SITE_FILE = "/etc/watchkeeper/clusters/prod.toml"
 DATABASE_BACKEND = "listen database\n    mode tcp\n    bind :27017\n" + "".join(
     f"    server {host.name} {host.name}:27017 check\n" for host in MEMBERS
@@ -66,7 +65,7 @@ async def set_up(site: Site, variant: str, alice: Operator, bob: Operator) -> No
         alice.write(name, site.layout.secret(name))
         bob.run_script(f"rm -f {name}")
     domains = "--domain=lb1,app1,db1=rack-a --domain=lb2,app2,db2=rack-b --domain=db3=rack-c"
-    line = find_line(CONNECTION_GUIDE, "watchkeeper init --name").replace("mongodb://db1/", f"'{SEED_URI}'")
+    line = find_line(GUIDE, "watchkeeper init --name").replace("mongodb://db1/", f"'{SEED_URI}'")
     init = type_line(alice, f"{line} {domains} --health-token health.token --out {SITE_FILE}")
     notes = re.findall("^to do: (.*)", init.output, re.M)
     assert len(notes) == len(EXPECTED_NOTES[variant])
