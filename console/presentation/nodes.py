@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-from console.change.operations.nodes.proofs import format_size
 from console.cluster.findings.sync_progress import describe_sync
 from console.cluster.installations import list_differences, list_servers_reporting_item
 from console.cluster.replication.oplog import get_full_oplog_window_s
@@ -20,6 +19,7 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.failover import FailoverStatus, VirtualRouter
 from console.cluster.snapshot.installation import ComparedItemKind, Installation
 from console.cluster.snapshot.machines import MachineNodes, find_shared_machine
+from console.cluster.snapshot.node import format_size
 from console.cluster.text import pluralize
 from console.presentation.rows import Row, Section, format_number, format_value, make_labelled_rows, make_note_row
 from console.presentation.states import (
@@ -59,6 +59,13 @@ def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     if sections and tier == "app" and (installation := snapshot.find_installation(name)):
         sections.append(_present_installation(installation, snapshot))
     return sections
+
+
+def present_size(node: Node) -> Section:
+    """What its host has, and what its service may use of that."""
+    facts = _describe_host(node) | _describe_service(node)
+    del facts["roles"]
+    return Section("Host and size", make_labelled_rows(facts))
 
 
 def _present_installation(installation: Installation, snapshot: Snapshot) -> Section:

@@ -1,47 +1,68 @@
-"""Who copies from whom, as lines beside rows that keep their order."""
+"""Who copies from whom, beside rows that keep their order.
+
+While all members copy from one source, a line leads from it to each of them. Lines from several sources would cross, so
+each member then has the name of its source instead. Both forms have the same width, so that no column moves.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+
+from rich.cells import cell_len, set_cell_size
 
 from console.cluster.snapshot import Member, ReplicaSet
 
-MAX_LANES = 3
-"""Each member from which others copy needs a vertical line. The lines of further sources are left out."""
-JUNCTIONS = {
-    # By whether a line leads up, down and left; all of them lead right.
-    (False, False, False): " ",
-    (False, False, True): "─",
-    (False, True, False): "╭",
-    (False, True, True): "┬",
-    (True, False, False): "╰",
-    (True, False, True): "┴",
-    (True, True, False): "├",
-    (True, True, True): "┼",
-}
+MAX_LABEL_WIDTH = 8
+"""A longer name of a source is shortened to the words in which it differs from the others."""
+SOURCE_MARK = "◄"
+JUNCTIONS = {(False, True): "╭", (True, True): "├", (True, False): "╰"}
+"""By whether the line leads up, and whether it leads down."""
 
 
 def draw_replication_tree(replica_set: ReplicaSet) -> dict[str, str]:
-    """The lines of each member, all of one width: an arrow leads from each source to those that copy from it."""
+    """The line or the source of each member, all of one width."""
     members = replica_set.members
-    row_by_address = {member.address: row for row, member in enumerate(members)}
-    sources = [row_by_address.get(member.sync_source or "") if _is_copying(member) else None for member in members]
-    lane_count = min(MAX_LANES, len(members) - 1)
-    origins = sorted({row for row in sources if row is not None}, key=lambda row: (not members[row].writable, row))
-    lanes = [{origin, *(row for row, source in enumerate(sources) if source == origin)} for origin in origins]
-    lanes = [*lanes, *[set[int]()] * lane_count][:lane_count]
-    return {member.name: _draw_row(row, lanes, sources[row] is not None) for row, member in enumerate(members)}
+    labels = _shorten_names([member.name for member in members])
+    width = 1 + max([2, *map(cell_len, labels.values())])
+    sources = list_sync_sources(replica_set)
+    if len(set(sources.values())) > 1:
+        texts = {name: SOURCE_MARK + labels[source] for name, source in sources.items()}
+    else:
+        texts = _draw_lines([member.name for member in members], sources, width)
+    return {member.name: set_cell_size(texts.get(member.name, ""), width) for member in members}
+
+
+def list_sync_sources(replica_set: ReplicaSet) -> dict[str, str]:
+    """The name of the source of each member that is copying."""
+    name_by_address = {member.address: member.name for member in replica_set.members}
+    return {
+        member.name: name_by_address[member.sync_source]
+        for member in replica_set.members
+        if _is_copying(member) and member.sync_source in name_by_address
+    }
 
 
 def _is_copying(member: Member) -> bool:
     return member.up and not member.writable and member.sync_source != member.address
 
 
-def _draw_row(row: int, lanes: list[set[int]], is_copying: bool) -> str:
-    text = ""
-    has_begun = False
-    for lane in lanes:
-        leads_up = any(other < row for other in lane)
-        leads_down = any(other > row for other in lane)
-        if row in lane:
-            text += JUNCTIONS[leads_up, leads_down, has_begun]
-            has_begun = True
-        else:
-            text += "│" if leads_up and leads_down else JUNCTIONS[False, False, has_begun]
-    return text + ("►" if is_copying else JUNCTIONS[False, False, has_begun])
+def _draw_lines(names: Sequence[str], sources: Mapping[str, str], width: int) -> dict[str, str]:
+    """The line passes the members that are not copying."""
+    rows = [row for row, name in enumerate(names) if name in sources or name in sources.values()]
+    if not rows:
+        return {}
+    texts = dict.fromkeys(names[rows[0] : rows[-1]], "│")
+    for row in rows:
+        junction = JUNCTIONS[row > rows[0], row < rows[-1]]
+        texts[names[row]] = junction.ljust(width - 1, "─") + ("►" if names[row] in sources else "─")
+    return texts
+
+
+def _shorten_names(names: Sequence[str]) -> dict[str, str]:
+    """`mongo-replica-a` becomes `…a` beside `mongo-replica-b`. Names that would then be equal stay whole."""
+    whole = {name: name for name in names}
+    if all(cell_len(name) <= MAX_LABEL_WIDTH for name in names):
+        return whole
+    words = {name: re.findall(r"\d+|[^\W\d_]+", name) for name in names}
+    common = set.intersection(*map(set, words.values()))
+    short = {name: "…" + "-".join(word for word in own if word not in common) for name, own in words.items()}
+    return short if len(set(short.values())) == len(names) else whole

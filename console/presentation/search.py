@@ -20,6 +20,7 @@ from console.config.locations import find_runbooks
 from console.values.times import format_time
 
 SYNONYMS = {
+    "dashboard": "pool pools backend backends membership weights votes voters",
     "operations": "running slow long query queries currentop killop lock",
     "journal": "who did changed changes audit verify",
     "history": "what happened timeline events incidents outage report postmortem",

@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.history.samples import sum_known_values
 from console.cluster.replication.oplog import get_full_oplog_window_s
-from console.cluster.routing.serving import find_unusual_weights, format_weight
 from console.cluster.simulated_hosts import is_lab
+from console.cluster.routing.serving import find_unusual_weights, format_weight, group_by_state
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
 from console.cluster.snapshot.machines import (
     MachineNodes,
@@ -36,6 +36,7 @@ from console.presentation.states import (
     get_shown_check,
     present_balancer_health,
 )
+from console.values.bytesize import format_bytes
 from console.values.duration import format_rounded_duration
 from console.values.freshness import is_not_read_yet
 
@@ -45,6 +46,7 @@ STALE_AFTER_INTERVALS = 2.0
 MAX_BALANCER_COLUMNS = 4
 LAG_WARNING_S = 10
 LAB_MACHINE_NAME = "localhost"
+USAGE_WARNING_SHARE = 0.85
 SHORT_NOUN_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
 
 
@@ -112,6 +114,17 @@ class TierTable(NamedTuple):
 AGE_COLUMN = TierColumn(long=LongForm("seen", lambda node: format_age(node.age_s)))
 
 
+def present_disk_usage(snapshot: Snapshot, node: Node) -> Usage:
+    """Unknown while the disk of a member's data cannot be measured: the root disk would pass for it.
+
+    A root disk that is nearly full is still shown, because it may be why the member is down.
+    """
+    usage = _get_disk_usage(node)
+    member = snapshot.find_member(node.name)
+    lacks_data_disk = member and member.health is not Health.UP and not node.data_disk
+    return Usage(None, None) if lacks_data_disk and _compute_disk_fraction(node) <= USAGE_WARNING_SHARE else usage
+
+
 def _get_disk_usage(node: Node) -> Usage:
     """A disk without inodes is full, however much space it has."""
     if (disk := node.data_disk) and disk.lacks_inodes and not disk.lacks_space:
@@ -142,6 +155,7 @@ def present_servers(snapshot: Snapshot) -> TierTable:
     columns = [
         TierColumn(ShortForm("health", present_health), LongForm("health", _describe_health)),
         *(TierColumn(ShortForm(name, partial(present_state, balancer=name))) for name in list_balancer_names(snapshot)),
+        TierColumn(ShortForm("backends", _present_backends) if snapshot.managed_balancers else None),
         TierColumn(long=LongForm("pools", partial(_describe_pools, show_weight=bool(reweighted)))),
         TierColumn(long=LongForm("sessions", lambda server: format_number(server.sessions, "{}", "-"))),
         if_counted("req/s", lambda server: _present_number(_sum_requests_per_s(server))),
@@ -186,9 +200,11 @@ def present_members(snapshot: Snapshot) -> TierTable:
         TierColumn(
             _unless_spare("lag", _present_lag), LongForm("lag", lambda member: format_number(member.lag_s, "{:.0f} s"))
         ),
+        TierColumn(_unless_spare("vote", partial(_present_member_vote, snapshot.replica_set.is_known))),
+        TierColumn(_unless_spare("memory", partial(_present_memory_limit, snapshot))),
         TierColumn(_unless_spare("oplog", _present_oplog_window)),
         TierColumn(_unless_spare("domain", lambda member: Phrase(member.domain or "-", StatusLevel.QUIET))),
-        TierColumn(long=LongForm("version", lambda member: member.version)),
+        TierColumn(_unless_spare("version", _present_version), LongForm("version", lambda member: member.version)),
         AGE_COLUMN,
     ]
     return TierTable("member", snapshot.replica_set.members, snapshot.spare_members, columns)
@@ -227,7 +243,7 @@ def present_hosts(snapshot: Snapshot, *, joins_lab: bool = True) -> TierTable:
             LongForm("load", lambda node: format_number(node.load1, "{:.2f}")),
         ),
         TierColumn(ShortForm("memory", lambda node: Usage(node.memory_used_bytes, node.memory_bytes))),
-        TierColumn(ShortForm("disk", _get_disk_usage)),
+        TierColumn(ShortForm("disk", partial(present_disk_usage, snapshot))),
         TierColumn(long=LongForm("service", describe_services)),
         AGE_COLUMN,
     ]
@@ -347,7 +363,8 @@ def _present_old_data(node: ObservedNode) -> Status | None:
 
 
 def _present_health(node: AppServer | Balancer) -> Status:
-    return _present_old_data(node) or STATUS_BY_HEALTH[node.health]
+    """The column is too narrow for the age of old data."""
+    return Status("stale", StatusLevel.UNKNOWN) if _present_old_data(node) else STATUS_BY_HEALTH[node.health]
 
 
 def _present_host_health(node: Node) -> Status:
@@ -367,6 +384,17 @@ def _describe_health(node: ObservedNode | Node) -> Phrase:
 
 def _describe_unmanaged(balancer: Balancer) -> Phrase:
     return Phrase(UNMANAGED_STATUS.label) if balancer.health is Health.UP else _describe_health(balancer)
+
+
+def find_common_backends(snapshot: Snapshot) -> str:
+    """`app, web` if every server in use is in the same backends; otherwise empty. A server in a change is ignored."""
+    groups = (group[0] for group in group_by_state(snapshot.app_servers))
+    texts = {_present_backends(s).text for s in groups if s.entries and not snapshot.is_being_changed(s.name)}
+    return texts.pop() if len(texts) == 1 else ""
+
+
+def _present_backends(server: AppServer) -> Phrase:
+    return Phrase(", ".join(sorted({entry.backend for entry in server.entries})), StatusLevel.QUIET)
 
 
 def _describe_pools(server: AppServer, show_weight: bool) -> str:
@@ -439,6 +467,23 @@ def _unless_spare(title: str, read: Callable[[Member], TableValue]) -> ShortForm
 
 def _describe_member_state(member: Member) -> Phrase:
     return Phrase(str(member.state), StatusLevel.PROMINENT if member.writable else StatusLevel.PLAIN)
+
+
+def _present_member_vote(is_known: bool, member: Member) -> Phrase:
+    if not is_known:
+        return NO_VALUE
+    return Phrase("yes", StatusLevel.QUIET) if member.voting else Phrase("no vote", StatusLevel.PROMINENT)
+
+
+def _present_memory_limit(snapshot: Snapshot, member: Member) -> Phrase:
+    """The memory that it may use: its own limit, or else that of its host."""
+    node = snapshot.find_node(member.name)
+    memory_bytes = node and ((node.size and node.size.memory_bytes) or node.memory_bytes)
+    return Phrase(format_bytes(memory_bytes), StatusLevel.QUIET) if memory_bytes else NO_VALUE
+
+
+def _present_version(member: Member) -> Phrase:
+    return Phrase(member.version, StatusLevel.QUIET) if member.version else NO_VALUE
 
 
 def _present_lag(member: Member) -> Phrase:

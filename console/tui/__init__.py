@@ -33,9 +33,10 @@ if TYPE_CHECKING:
     from console.session import Session
     from console.tui.app import Console, FirstReadHandler
     from console.tui.feed import SnapshotFeed
+    from console.tui.screens.dashboard.history import RecentHistory
     from console.tui.screens.dashboard.parts import DashboardParts
     from console.tui.tour import Tour
-    from console.tui.view import Navigation, View
+    from console.tui.view import Navigation, NodesView, View
 
 _IMPORT_LOCK = threading.Lock()
 """Two threads that import the same packages in a different order can fail with a deadlock."""
@@ -143,10 +144,18 @@ def _import_modules(*names: str) -> None:
             import_module(name)
 
 
-def create_dashboard_parts(screen: "View[None]", feed: "SnapshotFeed") -> "DashboardParts":
+def create_dashboard_parts(screen: "NodesView", feed: "SnapshotFeed", journal_folder: Path) -> "DashboardParts":
     from console.tui.screens.dashboard.parts import DashboardParts
 
-    return DashboardParts(screen, feed)
+    return DashboardParts(screen, feed, journal_folder)
+
+
+def create_recent_history(
+    screen: "NodesView", feed: "SnapshotFeed", journal_folder: Path, cluster: str, redraw: Callable[[], None]
+) -> "RecentHistory":
+    from console.tui.screens.dashboard.history import RecentHistory
+
+    return RecentHistory(screen, feed, journal_folder, cluster, redraw)
 
 
 def create_fleet_view(fleet: "Fleet", current: str) -> "View[None]":

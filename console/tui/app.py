@@ -64,7 +64,7 @@ MAX_VIEW_HISTORY = 20
 MAX_CLIPBOARD_LENGTH = 70_000
 """Characters; terminals do not accept more."""
 CLIPBOARD_PREVIEW_LENGTH = 60
-LIVE_ONLY_ACTIONS = ("open_menu", "mark", "open_page", "open_logs", "open_next_step", "pause")
+LIVE_ONLY_ACTIONS = ("open_menu", "mark", "open_page", "open_logs", "open_next_step", "open_main_action", "pause")
 """They need the cluster, so the key bar of a replay leaves them out."""
 
 FirstReadHandler = Callable[["Poller"], Awaitable[None]]
@@ -152,7 +152,7 @@ class Console(FailSafeApp):
     def get_default_screen(self) -> Screen[None]:
         """The dashboard; until there is a session, it shows `connecting` and the last known state."""
         state = last_state.read(self.journal_folder, self.cluster) if self._saves_last_state else None
-        return Dashboard(self.feed, self.cluster, state)
+        return Dashboard(self.feed, self.cluster, self.journal_folder, state)
 
     @property
     def _saves_last_state(self) -> bool:

@@ -7,7 +7,7 @@ from textual.keys import key_to_character
 from console.presentation.step_choices import STEP_TIMEOUT_CHOICES
 from console.values.immutable import Immutable
 
-KEY_NAMES = {"slash": "/", "minus": "-", "at": "@", "escape": "esc", "pagedown": "PgDn", "pageup": "PgUp"}
+KEY_NAMES = {"slash": "/", "plus": "+", "minus": "-", "at": "@", "escape": "esc", "pagedown": "PgDn", "pageup": "PgUp"}
 """Other keys are shown as the character that they type, or by their name."""
 PRIORITY_BINDING_ACTIONS = (
     "navigator.replay_seek",
@@ -107,7 +107,14 @@ FORM_SCREENS = ("plan", "reading")
 next field, however busy this machine is."""
 NEXT_FIELD_ACTION = "app.focus_next"
 PREVIOUS_FIELD_ACTION = "app.focus_previous"
-DASHBOARD_VIEW_COMMANDS = ("view.findings", "view.timeline", "view.runbooks", "view.shell", "view.command")
+DASHBOARD_VIEW_COMMANDS = (
+    "view.topology",
+    "view.findings",
+    "view.timeline",
+    "view.runbooks",
+    "view.shell",
+    "view.command",
+)
 """The commands of all views that are in the key bar of the dashboard."""
 
 
@@ -115,9 +122,18 @@ def _make_view_command(name: str, keys: str, help: str, *, title: str = "") -> C
     return Command(f"view.{name}", keys, title or name, help, f"app.open_view('{name}')", False)
 
 
+def _make_main_action_command(action: str, keys: str, title: str, help: str) -> Command:
+    """The panel of the selected node shows its key, so the key bar does not."""
+    return Command(f"dashboard.{action}", keys, title, help, f"screen.open_main_action('{action}')", False)
+
+
 COMMANDS = (
     Command("dashboard.actions", "a", "actions", "Choose an action for the selected rows", "screen.open_menu"),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
+    _make_main_action_command("drain", "X", "drain", "Plan to drain the selected server, or to make it ready again"),
+    _make_main_action_command("resize", "m", "resize", "Plan to change the memory, CPUs or disk of the selected node"),
+    _make_main_action_command("step-down", "s", "step down", "Plan the step-down of the Primary"),
+    _make_main_action_command("add-secondary", "plus", "add secondary", "Plan to add a member to the replica set"),
     Command("dashboard.step", "F", "next step", NEXT_STEP_HELP, "screen.open_next_step", False),
     Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
     Command("dashboard.logs", "l", "logs", CLUSTER_LOGS_HELP, "screen.open_logs", False),

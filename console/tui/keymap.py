@@ -15,7 +15,7 @@ from textual.keys import Keys, key_to_character
 from console.cluster.text import format_name_suggestion
 from console.system.files import describe_world_writable_risk, read_limited
 from console.toml.textfile import MAX_FILE_BYTES, decode_text, parse_toml
-from console.tui.commands import COMMANDS, COMMANDS_BY_ID, Command, format_keys, list_commands
+from console.tui.commands import COMMANDS, COMMANDS_BY_ID, KEY_NAMES, Command, format_keys, list_commands
 from console.tui.terminal.internals import character_to_key
 
 KEYMAP_FILE = "keys.toml"
@@ -39,9 +39,13 @@ CONFLICT_EXEMPT_COMMANDS_PATTERN = re.compile(
 )
 """A user's file may be older than these commands, so its keys replace their default keys."""
 FORMER_KEYS = {
+    "dashboard.add-secondary": (),
+    "dashboard.drain": (),
     "dashboard.pause": ("p",),
     "dashboard.replay": ("v",),
+    "dashboard.resize": (),
     "dashboard.step": (),
+    "dashboard.step-down": (),
     "everywhere.manual": (),
     "logs.lines": (),
     "logs.node": (),
@@ -109,6 +113,10 @@ class Keymap:
         """The keys of a command, as users know them."""
         return format_keys(self.keys.get(command.id, command.keys))
 
+    def get_main_key(self, command: Command) -> str:
+        """The first key of a command; empty if the user has given all of them to other commands."""
+        return "" if self.keys.get(command.id) == NO_KEY else self.format_keys(command).split()[0]
+
     def list_commands(self, *scopes: str) -> list[tuple[str, Command]]:
         """The commands of these screens with their keys; commands with equal texts are merged."""
         lines: dict[tuple[str, str], tuple[list[str], Command]] = {}
@@ -156,7 +164,7 @@ def _parse_key(id: str, key: str) -> str:
     if program := RESERVED_KEYS.get(name):
         raise ValueError(f"{id}: {key} is used by {program} and does not reach the console; choose another key")
     base_key = name.rpartition("+")[2]
-    known = {member.value for member in Keys}
+    known = {*(member.value for member in Keys), *KEY_NAMES}
     if len(base_key) > 1 and base_key not in known and key_to_character(base_key) is None:
         raise ValueError(
             f"{id}: unknown key '{key}'; {format_name_suggestion(base_key, known)}examples: f5, ctrl+x, pageup"

@@ -7,11 +7,14 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
+from console.tui.widgets.common import KeyBar, redraw_text_blocks
+from console.tui.widgets.panel import Panel, PanelContent
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import TableData
 
 ItemT = TypeVar("ItemT")
+MIN_LIST_HEIGHT = 6
+"""Three rows with their headings and frame."""
 
 
 class ListView(View[None], Generic[ItemT]):
@@ -22,6 +25,9 @@ class ListView(View[None], Generic[ItemT]):
     """The action for a click on the selected row."""
     hides_open_key: ClassVar[bool] = False
     """Whether that action is disabled while no row is selected."""
+    max_list_share: ClassVar[float] = 0.6
+    """The part of the terminal's height that the table may take."""
+    _list_height = MIN_LIST_HEIGHT
 
     @property
     def selected_item(self) -> ItemT | None:
@@ -29,14 +35,20 @@ class ListView(View[None], Generic[ItemT]):
 
     def compose_list(self) -> ComposeResult:
         """The table, the description, and the last lines of the screen."""
-        yield Table("records")
-        yield TextBlock(self._draw_selected, id="whole")
+        yield Table("records").add_class("framed")
+        yield Panel(self._draw_selected, id="whole").add_class("framed")
         yield from self.compose_footer()
 
     def show_table(self, data: TableData) -> None:
         """Show the rows of the current `items`."""
         self.query_one(Table).show(data)
+        self._list_height = max(self._list_height, data.measure_height(is_framed=True))
+        self.on_resize()
         self.on_table_cursor_moved()
+
+    def on_resize(self) -> None:
+        """The description follows directly below the rows. The table never shrinks, so that it moves rarely."""
+        self.query_one(Table).styles.height = min(self._list_height, int(self.app.size.height * self.max_list_share))
 
     def select_row(self, key: str | None) -> None:
         """Select the row with this key, or else the first one."""
@@ -46,6 +58,10 @@ class ListView(View[None], Generic[ItemT]):
         if action == self.open_action and self.hides_open_key:
             return self.selected_item is not None
         return super().check_action(action, parameters)
+
+    def name_item(self, item: ItemT) -> str:
+        """The title of its description."""
+        return ""
 
     def draw_item(self, item: ItemT, width: int) -> list[Content]:
         """The description of an item."""
@@ -60,6 +76,6 @@ class ListView(View[None], Generic[ItemT]):
         """Open the item on a second click."""
         await self.run_action(self.open_action)
 
-    def _draw_selected(self, width: int) -> list[Content]:
-        # A block without lines has no width, which the first item needs.
-        return [Content("")] if self.selected_item is None else self.draw_item(self.selected_item, width)
+    def _draw_selected(self, width: int) -> PanelContent:
+        item = self.selected_item
+        return ("", [Content("")]) if item is None else (self.name_item(item), self.draw_item(item, width))

@@ -29,6 +29,7 @@ from console.config.node_names import complete_node_name
 from console.presentation import search
 from console.presentation.card import list_causes
 from console.presentation.lines import capitalize
+from console.presentation.main_actions import MAIN_ACTIONS
 from console.presentation.search import Entry
 from console.system.error import OperatorError
 from console.tui import create_manual_screen, quitting
@@ -97,7 +98,7 @@ class Navigator(ReplayNavigator):
             "unfinished": lambda: InterruptedRunsScreen(feed, self.runbook_driver, app.config_dir),
             "connections": lambda: ConnectionsScreen(feed),
             "operations": lambda: OperationsScreen(feed),
-            "themes": lambda: ThemesScreen(feed, app.theme_library, app.cluster),
+            "themes": lambda: ThemesScreen(feed, app.theme_library),
         }
         return views[name]()
 
@@ -375,6 +376,7 @@ class Navigator(ReplayNavigator):
             for keys, command in app.keymap.list_commands(*app.key_scopes, "view")
             if command.opens_view or command.scope in app.key_scopes
             if is_command_enabled(app.screen, command) and command.title != "find"
+            if command.id.removeprefix("dashboard.") not in MAIN_ACTIONS  # each is listed with its targets
         }
         yield from (entry for command, entry in commands.items() if command.opens_view)
         if snapshot := app.feed.snapshot:

@@ -98,7 +98,7 @@ class ReplayNavigator:
             self._app.feed = self._app.replay
             self._app.dashboard_depth = len(self._app.screen_stack) + 1
             self._app.live_feed.change_signal.subscribe(self._app, lambda _: self._app.redraw_key_bar())
-            await self._app.push_screen(Dashboard(self._app.replay, self._app.cluster))
+            await self._app.push_screen(Dashboard(self._app.replay, self._app.cluster, self._app.journal_folder))
             await self.begin_replay()
         else:
             await self._move(lambda *_: moment)

@@ -6,7 +6,6 @@ import pytest
 
 from console.cluster.snapshot import Finding, Health, Severity, Traffic
 from console.presentation.card import count_tips, describe_clients, present_card
-from console.presentation.replication_tree import draw_replication_tree
 from console.presentation.rows import StatusLevel
 from tests.cluster.faults import FAULTS, electing, healthy, taken_over
 from tests.cluster.pictures import calm, with_member, with_node
@@ -60,9 +59,3 @@ def test_tips_are_counted_and_have_no_card() -> None:
     )
     assert (present_card(snapshot), count_tips(snapshot)) == (None, "1 warning, 1 tip")
     assert (present_card(healthy()), count_tips(healthy())) == (None, "")
-
-
-def test_the_tree_leads_from_each_source_to_its_copies_without_moving_a_row() -> None:
-    chained = with_member(calm(), "db3", sync_source=calm().replica_set.members[1].address)
-    trees = [[*draw_replication_tree(s.replica_set).values()] for s in (calm(), electing(), taken_over(), chained)]
-    assert trees == [["╭──", "├─►", "╰─►"], ["   "] * 3, ["   ", "╭──", "╰─►"], ["╭──", "╰┬►", " ╰►"]]

@@ -17,6 +17,7 @@ from console.tui.themes import ThemeLibrary
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.fields import CONFIRM_DELAY_S
 from console.tui.widgets.pager import Pager
+from console.tui.widgets.panel import Panel
 from console.tui.widgets.table import Table
 
 TIMEOUT_S = 60.0
@@ -83,8 +84,8 @@ class Driver(Pilot[int]):
         return self.app.feed.run
 
     def read(self, id: str) -> str:
-        """The text of one part of the screen, also where it must be scrolled."""
-        return "\n".join(line.plain for line in self.app.screen.query_one(f"#{id}", TextBlock)._lines)
+        """The text of one part of the screen, also where it must be scrolled, after the title in its frame."""
+        return "\n".join(_list_texts(self.app.screen.query_one(f"#{id}", TextBlock)))
 
     def read_rows(self, id: str = "records") -> list[str]:
         """The visible rows of a table; the first character of each is its mark."""
@@ -109,7 +110,7 @@ class Driver(Pilot[int]):
     def words(self) -> str:
         """The text of all parts in one line, also of rows for which the screen has no room."""
         screen = self.app.screen
-        lines = [line.plain for block in screen.query(TextBlock) for line in block._lines]
+        lines = [text for block in screen.query(TextBlock) for text in _list_texts(block)]
         lines += [row.text for table in screen.query(Table) for row in table._data.rows]
         lines += [line.text for pager in screen.query(Pager) for line in pager._lines]
         return " ".join(" ".join(lines).split())
@@ -117,6 +118,11 @@ class Driver(Pilot[int]):
     @property
     def notices(self) -> list[str]:
         return [notice.message for notice in self.app._notifications]
+
+
+def _list_texts(block: TextBlock) -> list[str]:
+    title = [block._title] if isinstance(block, Panel) and block._title else []
+    return [*title, *(line.plain for line in block._lines)]
 
 
 def make_console(cluster: str, open_session: SessionOpener, folder: Path, *theme_folders: Path) -> Console:

@@ -196,12 +196,11 @@ async def test_a_terminal_that_is_too_small_shows_a_notice_until_it_is_resized()
 
 
 @pytest.mark.thorough
-async def test_changes_appear_in_the_event_list_with_their_utc_time() -> None:
+async def test_changes_appear_in_the_history_with_their_time() -> None:
     session = StillSession(calm())
     async with opened(session) as pilot:
         pilot.app.feed.publish(draining())
-        await pilot.pause()
-        assert "03:00:00 UTC  app2 is set to drain on lb1 and lb2" in pilot.read("events")
+        await pilot.until(lambda: "03:00 · app2 is set to drain on lb1 and lb2" in pilot.read("events"))
 
 
 @pytest.mark.thorough

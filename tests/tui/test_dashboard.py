@@ -56,7 +56,7 @@ async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() ->
         await run.wait()
         pilot.app.feed.refresh()
         await pilot.pause()
-        assert "b rolls back: ready app2" in pilot.read("now")
+        assert not pilot.app.screen.query_one("#now").display
         assert " b roll back" in pilot.read("keys")
 
 
@@ -77,7 +77,7 @@ async def test_trends_have_current_values_and_mark_changes() -> None:
         await pilot.pause()
         trends = pilot.read("trends")
         assert all(title in trends for title in TRENDS)
-        assert trends.count("-15 min") == trends.count("▲ now") == 4
+        assert trends.count("-15 min") == trends.count("▲ now") == 1
 
 
 async def test_a_tip_is_counted_beside_its_key_and_f_selects_the_finding_of_the_card() -> None:

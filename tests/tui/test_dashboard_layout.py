@@ -14,7 +14,7 @@ from console.tui.screens.dashboard.layout import TIERS, compute_panel_heights, c
 from console.tui.tour import Tour
 from console.tui.widgets.table import Table
 from tests.cluster.faults import FAULTS, electing, healthy, taken_over
-from tests.cluster.pictures import calm, with_member, with_server, with_spares
+from tests.cluster.pictures import calm, draining, with_member, with_server, with_spares
 from tests.cluster.situations import one_member_left
 from tests.tui.driver import Driver, drive
 from tests.tui.fakes import StillSession, console_on
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.virtual_time
 
 SERVING_NODES = ["lb1", "lb2", "app1", "app2", "app3", "db1", "db2", "db3"]
 INCIDENT = "03:02 db1 failed, db2 took over"
-LINES = {"findings": 6, "now": 2, "grid": 0, "trends": 1, "below": 11}
+LINES = {"findings": 6, "now": 2, "grid": 0, "node": 11}
 
 
 def like_lab(snapshot: Snapshot) -> Snapshot:
@@ -47,7 +47,7 @@ def list_columns(pilot: Driver) -> list[object]:
 
 def show_incident_and_tour(pilot: Driver, monkeypatch: pytest.MonkeyPatch) -> None:
     tracker: Any = SimpleNamespace(incidents=())
-    monkeypatch.setattr("console.tui.screens.dashboard.text.describe_recent_incident", lambda *_: (INCIDENT, 0))
+    monkeypatch.setattr("console.tui.screens.dashboard.header.describe_recent_incident", lambda *_: (INCIDENT, 0))
     pilot.app.feed.tracker = tracker
     pilot.app.tour = Tour({})
     pilot.app.redraw_key_bar()
@@ -100,21 +100,39 @@ async def test_long_names_and_four_load_balancers_cut_off_no_essential_column(si
     snapshot = replace(snapshot, app_servers=servers, balancers=(*snapshot.balancers, *more))
     async with drive(console_on(StillSession(snapshot)), size) as pilot:
         await pilot.pause()
-        assert "passwork-app1 ● up ready ready absent absent 80 0 % 41" in " ".join(pilot.read_rows("app")[0].split())
+        row = " ".join(pilot.read_rows("app")[0].replace("app, web", "").split())
+        assert "passwork-app1 ● up ready ready absent absent 80 0 % 41" in row
         assert pilot.read_names("replica_set") == ["db1", "db2", "db3"]
 
 
-@pytest.mark.parametrize("wide", [True, False])
-def test_the_panels_never_take_more_than_the_room(wide: bool) -> None:
-    for room, card, grid in product(range(60), (0, 1, 6, 60), (0, 3, 50)):
-        heights = compute_panel_heights(room, LINES | {"findings": card, "grid": grid}, wide=wide)
+@pytest.mark.parametrize(("wide", "is_beside"), [(True, True), (True, False), (False, False)])
+def test_the_panels_take_exactly_the_room(wide: bool, is_beside: bool) -> None:
+    for room, card, grid, taken in product(range(60), (0, 1, 6, 60), (0, 3, 50), (0, 3)):
+        lines = LINES | {"findings": card, "grid": grid}
+        heights = compute_panel_heights(room, lines, wide=wide, is_beside=is_beside, taken=taken)
         assert min(heights.values()) >= 0
-        assert sum(heights.values()) <= room
+        assert sum(heights[name] for name in ("findings", "now", "middle", "grid", "below")) == room
         assert heights["findings"] == min(room, card)
 
 
 def test_a_panel_without_content_is_not_drawn() -> None:
-    assert not any(compute_panel_heights(30, dict.fromkeys(LINES, 0), wide=True).values())
+    heights = compute_panel_heights(30, dict.fromkeys(LINES, 0), wide=True)
+    assert [heights[name] for name in ("findings", "now", "grid", "node")] == [0] * 4
+
+
+@pytest.mark.parametrize("size", [(120, 40), (200, 50)])
+async def test_history_hosts_and_the_keys_of_the_actions_keep_their_places(size: tuple[int, int]) -> None:
+    async with drive(console_on(StillSession(healthy())), size) as pilot:
+
+        def find_places() -> tuple[object, ...]:
+            history, hosts, selection = map(pilot.app.screen.query_one, ("#events", "#node", "#selection"))
+            return history.region, hosts.region, selection.region.bottom, selection.region.width
+
+        places = find_places()
+        for snapshot in (draining(), electing(), taken_over(), healthy()):
+            pilot.app.feed.publish(snapshot)
+            await pilot.pause()
+            assert find_places() == places
 
 
 def test_many_servers_leave_room_for_the_other_tiers() -> None:

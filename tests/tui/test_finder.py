@@ -147,11 +147,11 @@ def test_the_help_names_every_command() -> None:
 async def test_the_help_starts_with_this_screen_and_can_be_searched() -> None:
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("e", "question_mark")
-        assert pilot.read("text").startswith("── History")
+        assert pilot.read("text").split("\n")[2].startswith("── History")
         await pilot.press("slash", *"slow", "enter")
         assert "operations" in pilot.read("text")
         assert "History" not in pilot.read("text")
         await pilot.press("escape")
-        assert pilot.read("text").startswith("── History")
+        assert pilot.read("text").split("\n")[2].startswith("── History")
         await pilot.press("escape")
         assert pilot.app.screen.key_scope == "timeline"

@@ -30,6 +30,8 @@ SCREENS_WITH_OWN_KEYS = (
 """The pagers, and the screens that ask a question and name the key of each answer. All others are main screens."""
 EXEMPT_COMMANDS = ("runbooks.agree", "runbooks.refuse", "journal.verify", "view.shell")
 """The answers to a request for approval, a second key for the records of a change, and a key that is off by default."""
+KEYS_KEPT_FOR_OLD_HABITS = {"replay.export": {"s"}}
+"""No screen shows them. This one works only in a replay, where nothing can step down."""
 
 
 def test_no_declared_key_is_one_that_tmux_screen_or_a_shell_takes() -> None:
@@ -63,7 +65,7 @@ def test_no_key_has_two_meanings_on_the_main_screens() -> None:
         for command in COMMANDS
         if command.scope not in SCREENS_WITH_OWN_KEYS and command.id not in EXEMPT_COMMANDS
     ):
-        for key in command.keys.split(","):
+        for key in {*command.keys.split(",")} - KEYS_KEPT_FOR_OLD_HABITS.get(command.id, set()):
             meanings.setdefault(key, set()).add(command.title)
     assert {key for key, titles in meanings.items() if len(titles) > 1} == {"enter"}
     expected = {"j": "down", "k": "up", "p": "replay", "x": "save", "b": "roll back", "escape": "back"}
@@ -79,8 +81,8 @@ def test_every_screen_has_escape_and_leaves_j_and_k_for_moving() -> None:
 @pytest.mark.parametrize(
     ("size", "keys"),
     [
-        ((120, 40), "a actions enter details f findings e history r runbooks : find ? help q quit"),
-        ((80, 24), "a actions enter details f findings e history : find ? help q quit"),
+        ((120, 40), "a actions enter details t what if f findings e history r runbooks : find ? help q quit"),
+        ((80, 24), "a actions enter details t what if f findings : find ? help q quit"),
     ],
 )
 async def test_the_key_bar_of_the_dashboard(tmp_path: Path, size: tuple[int, int], keys: str) -> None:

@@ -29,7 +29,7 @@ def kept(tmp_path: Path) -> Path:
 async def test_it_is_shown_in_grey_with_its_age(tmp_path: Path, kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     app = never_connected(calm().cluster)
     found = last_state.read(tmp_path, calm().cluster)
-    monkeypatch.setattr(app, "get_default_screen", lambda: Dashboard(app.feed, app.cluster, found))
+    monkeypatch.setattr(app, "get_default_screen", lambda: Dashboard(app.feed, app.cluster, tmp_path, found))
     async with drive(app, connect=False) as pilot:
         text = pilot.read("before")
         assert "Last known state, 3 min old" in text

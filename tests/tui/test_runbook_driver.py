@@ -381,7 +381,7 @@ async def test_the_runbook_continues_when_its_screen_is_closed_and_r_reopens_it(
         await begin(pilot, console)
         await pilot.press("escape")
         assert isinstance(console.screen, Dashboard)
-        assert "answer (r)  out" in pilot.read("header")
+        assert "answer (r): out" in pilot.read("header")
         await pilot.press("r")
         assert isinstance(console.screen, RunbookRunScreen)
         assert console.navigator.runbook_driver.is_active

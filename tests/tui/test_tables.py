@@ -86,7 +86,7 @@ async def test_sorting_ends_when_its_column_disappears() -> None:
 
 @pytest.mark.thorough
 async def test_a_letter_sorts_by_its_column_then_in_reverse_then_resets() -> None:
-    async with opened(StillSession(calm())) as pilot:
+    async with drive(console_on(StillSession(calm())), (160, 45)) as pilot:
         table = pilot.app.screen.query_one("#app", Table)
         before = pilot.read_names("app")
         await pilot.press("S")

@@ -27,6 +27,6 @@ def test_the_columns_are_aligned_whatever_the_names(tmp_path: Path) -> None:
     pyte.ByteStream(screen).feed(terminal.seen)
     terminal.close()
     rows = [[line[column].data for column in range(120)] for line in screen.buffer.values()]
-    columns = [row.index("■") for row in rows if "■ down" in "".join(row)]
+    columns = [row.index("■") for row in rows[: 5 + len(NAMES)] if "■ down" in "".join(row)]
     assert len(columns) == len(NAMES)
     assert len(set(columns)) == 1, "\n".join(screen.display)

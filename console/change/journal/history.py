@@ -37,7 +37,9 @@ ENTRY_KIND_BY_TOPIC = {"plan": "action", "refused": "action", "step": "step", "r
 class JournalHistory:
     """The changes of one cluster, and timeline entries for its newest records; each record is read once."""
 
-    def __init__(self, folder: Path, cluster: str) -> None:
+    def __init__(self, folder: Path, cluster: str, *, is_recent: bool = False) -> None:
+        """`is_recent`: it keeps only the newest records, so that a long journal costs no time and no memory."""
+        self._is_recent = is_recent
         self.changes: tuple[RunState, ...] = ()
         self.entries: tuple[TimelineEntry, ...] = ()
         self._folder = folder
@@ -47,11 +49,18 @@ class JournalHistory:
     def read_new(self, journal: Journal | None) -> None:
         """Add what has been written since the last call. Raises JournalError."""
         with open_for_reading(self._folder, journal) as opened:
-            new = list(opened.read_records(self._records[-1].seq if self._records else 0)) if opened else []
+            new = list(self._read_after_last(opened)) if opened else []
         self._records += new
+        if self._is_recent:
+            del self._records[:-MAX_RECORDS]
         if new or any(change.running for change in self.changes):  # its process may have died
             self.entries = tuple(to_timeline_entries(self._records[-MAX_RECORDS:], self._cluster))
             self.changes = list_past_changes(record for record in self._records if record.may_belong_to(self._cluster))
+
+    def _read_after_last(self, journal: Journal) -> Iterable[Record]:
+        if self._records:
+            return journal.read_records(self._records[-1].seq)
+        return journal.read_newest(MAX_RECORDS) if self._is_recent else journal.read_records()
 
 
 def read_timeline(journal: Journal | None, folder: Path, cluster: str) -> tuple[TimelineEntry, ...]:

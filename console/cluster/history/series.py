@@ -23,6 +23,8 @@ class Series(Immutable, kw_only=True):
     """The highest possible value, if there is one."""
     span_s: float = RETENTION_S
     """The length of its chart."""
+    counts_failures: bool = False
+    """Whether every value above 0 is a failure."""
 
     @property
     def known_values(self) -> tuple[float, ...]:
@@ -37,6 +39,7 @@ class _Metric(Immutable):
     fallback: "_Metric | None" = None
     """Shown in its place if it has no value in the whole chart."""
     needs_counters: bool = False
+    counts_failures: bool = False
 
 
 def _make_latency_metric(fallback_title: str) -> _Metric:
@@ -54,7 +57,7 @@ METRICS_BY_TIER: dict[str, tuple[_Metric, ...]] = {
         _Metric("sessions", "", lambda row: row.sessions, needs_counters=True),
         _Metric("requests", "/s", lambda row: row.requests_per_s, needs_counters=True),
         _make_latency_metric("health check"),
-        _Metric("errors", "/s", lambda row: row.errors_per_s, needs_counters=True),
+        _Metric("errors", "/s", lambda row: row.errors_per_s, needs_counters=True, counts_failures=True),
     ),
     "balancer": (
         _Metric("sessions", "", lambda row: row.sessions, needs_counters=True),
@@ -72,7 +75,7 @@ METRICS_BY_TIER: dict[str, tuple[_Metric, ...]] = {
 }
 CLUSTER_METRICS = (
     _Metric("requests", "/s", lambda sample: sample.requests_per_s, needs_counters=True),
-    _Metric("errors", "/s", lambda sample: sample.errors_per_s, needs_counters=True),
+    _Metric("errors", "/s", lambda sample: sample.errors_per_s, needs_counters=True, counts_failures=True),
     _make_latency_metric("health check"),
     _Metric("lag", "s", lambda sample: sample.lag_s),
 )
@@ -107,6 +110,7 @@ def _make_series(metrics: Iterable[_Metric], rows: Sequence[tuple[float, object]
             points=tuple((at_s, None if row is None else metric.read(row)) for at_s, row in rows),
             maximum=metric.maximum,
             span_s=span_s,
+            counts_failures=metric.counts_failures,
         )
         for metric in (_choose_metric(metric, rows) for metric in metrics)
     )

@@ -78,6 +78,11 @@ def assess_readiness(snapshot: Snapshot, measured: Sequence[Pause] = (), drills:
     return Readiness(tuple(sorted(rows, key=_rank)), common_tests)
 
 
+def assess_loss(snapshot: Snapshot, name: str, measured: Sequence[Pause] = ()) -> ReadinessRow | None:
+    """The row of one machine; None if it has none, as an unused spare."""
+    return next((_make_row(snapshot, each, measured, ()) for each in predict_failures(snapshot, name)), None)
+
+
 def make_takeover_test(snapshot: Snapshot, prediction: FailurePrediction) -> ReadinessTest:
     result = Verification(
         prediction.is_survived,

@@ -8,6 +8,8 @@ from console.cluster.layout import ServiceIdentity
 from console.cluster.snapshot.disk import DataDiskUsage
 from console.cluster.snapshot.past import AutomaticRestart
 from console.cluster.snapshot.states import Health, ServiceState
+from console.cluster.text import pluralize
+from console.values.bytesize import format_exact_bytes
 from console.values.immutable import Immutable, Uncompared
 from console.values.reason import CONNECTION_FAILURES, classify
 
@@ -30,6 +32,17 @@ class Size(Immutable, kw_only=True):
     def only(self, named: "Size") -> "Size":
         """A copy with only the fields that are set in `named`."""
         return Size(**{name: getattr(self, name) for name in named.known})
+
+
+def format_size(size: Size, memory_suffix: str = " of memory") -> str:
+    """`2 cpus, 4 GiB of memory`; empty if no value is set."""
+    parts = (
+        None if size.cpus is None else f"{size.cpus:g} {'cpu' if size.cpus == 1 else 'cpus'}",
+        None if size.memory_bytes is None else format_exact_bytes(size.memory_bytes) + memory_suffix,
+        None if size.cache_bytes is None else f"{format_exact_bytes(size.cache_bytes)} of cache",
+        None if size.workers is None else pluralize(size.workers, "worker"),
+    )
+    return ", ".join(part for part in parts if part)
 
 
 class Node(Immutable, kw_only=True):

@@ -21,7 +21,6 @@ from console.tui.widgets.common import redraw_text_blocks
 from console.tui.widgets.styled_text import (
     QUOTED_COMMAND_PATTERN,
     Cell,
-    draw_heading,
     draw_line,
     draw_note,
     draw_paragraph,
@@ -53,6 +52,7 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
     """Tests every connection when it is opened, and again on request; one test at a time."""
 
     key_scope = "connections"
+    max_list_share = 0.45
     hides_open_key = True
 
     def __init__(self, feed: SnapshotFeed) -> None:
@@ -159,16 +159,19 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
         now = self._feed.snapshot.at if self._feed.snapshot else self._finished_at
         return draw_note(f" tested {format_time_with_age(self._finished_at, now)}")
 
+    def name_item(self, test: ConnectionTestResult) -> str:
+        return f"{test.subject}: {test.test}"
+
     def draw_item(self, test: ConnectionTestResult, width: int) -> list[Content]:
         """Its message, its fix, and the equivalent command."""
         message, *fix = _draw_result(test, width)
         rows = message.split("\n")
-        other_lines = 2 + sum(1 + part.plain.count("\n") for part in fix)
-        room = max(1, self.app.size.height // 2 - other_lines)
-        if len(rows) > room:  # keep room for the fix and for some rows of the table
+        other_lines = 1 + sum(1 + part.plain.count("\n") for part in fix)
+        room = max(1, self.query_one("#whole").size.height - other_lines)
+        if len(rows) > room:  # keep room for the fix
             message = Content("\n").join([*rows[: room - 1], Content.assemble(rows[room - 1][: width - 2], " …")])
         command = shell.draw_wrapped_command(shell.format_command("config", "test"), width)
-        return [draw_heading(f"{test.subject}: {test.test}", width), message, *fix, command]
+        return [message, *fix, command]
 
 
 def _draw_result(test: ConnectionTestResult, width: int) -> list[Content]:

@@ -23,7 +23,7 @@ from console.tui.screens.title import compose_header
 from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import Cell, draw_heading
+from console.tui.widgets.styled_text import Cell
 from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -42,6 +42,7 @@ class FindingsScreen(ListView[Finding]):
     key_scope = "findings"
     open_action = "open_next_step"
     hides_open_key = True
+    max_list_share = 0.4
 
     def __init__(self, feed: SnapshotFeed) -> None:
         super().__init__()
@@ -50,7 +51,7 @@ class FindingsScreen(ListView[Finding]):
 
     def compose(self) -> ComposeResult:
         """The list, and the complete message of the selected finding."""
-        yield from compose_header(self._feed, "Findings, worst first")
+        yield from compose_header(self._feed, view="findings")
         yield from self.compose_list()
 
     def on_mount(self) -> None:
@@ -99,6 +100,9 @@ class FindingsScreen(ListView[Finding]):
         summary = Cell(counts, style if rows else styles.UP)
         self.show_table(TableData("FINDINGS", summary, COLUMNS, rows, "● no findings, all requirements met"))
 
+    def name_item(self, item: Finding) -> str:
+        return make_title(item)
+
     def draw_item(self, item: Finding, width: int) -> list[Content]:
         """Its complete message, its next step, what the hosts report about it, and what clients get."""
         rows = [
@@ -109,10 +113,7 @@ class FindingsScreen(ListView[Finding]):
         rows += present_evidence(self._feed.snapshot.find_evidence(item)) if self._feed.snapshot else []
         rows += present_availability(self._feed.snapshot.availability) if self._feed.snapshot else []
         quotes = [row for row in rows if row.label == "error"]
-        return [
-            draw_heading(make_title(item), width),
-            *draw_rows([row for row in rows if row.value], width, 1, quoted=quotes),
-        ]
+        return draw_rows([row for row in rows if row.value], width, 1, quoted=quotes)
 
 
 def _make_cells(finding: Finding, step: NextStep, *, is_requirement: bool) -> tuple[Cell, ...]:

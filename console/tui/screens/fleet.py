@@ -15,7 +15,7 @@ from console.tui.view import catch_errors, get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import make_label
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph
 from console.tui.widgets.symbols import CELL_BY_SEVERITY
 from console.tui.widgets.table_data import Column, Row, TableData
 from console.values.times import format_time_of_day
@@ -77,12 +77,12 @@ class FleetScreen(ListView[ClusterStatus]):
         summary = Cell(f"{failing} of {total} need attention", styles.DOWN) if failing else Cell(total, styles.MUTED)
         self.show_table(TableData("CLUSTERS", summary, COLUMNS, rows, empty_text))
 
+    def name_item(self, state: ClusterStatus) -> str:
+        return state.name
+
     def draw_item(self, state: ClusterStatus, width: int) -> list[Content]:
         """Its file, what its clients get, and its worst findings."""
-        lines = [
-            draw_heading(state.name, width),
-            draw_paragraph(Cell("  file  ", styles.MUTED), str(state.path), width),
-        ]
+        lines = [draw_paragraph(Cell("  file  ", styles.MUTED), str(state.path), width)]
         if state.problem:
             return [*lines, draw_paragraph(Cell("  ■ ", styles.DOWN), clean(state.problem, limit=1000), width)]
         if state.snapshot is None:

@@ -46,7 +46,7 @@ class HelpScreen(TextScreen):
 def draw_help(
     width: int, keymap: Keymap, first_scopes: Sequence[str] = (), query: str = "", hidden: Collection[str] = ()
 ) -> list[Content]:
-    """The commands that match, by screen and without the `hidden` ids, and the signs in tables."""
+    """The signs in tables, and the commands that match, by screen and without the `hidden` ids."""
     lines = []
     for scope in dict.fromkeys(scope for scope in (*first_scopes, "table", *SCREEN_TITLES) if scope):
         rows = [
@@ -56,5 +56,7 @@ def draw_help(
             if query in keys.split() or rank_match(query, c.title, f"{c.help} {SCREEN_TITLES[scope]}") is not None
         ]
         lines += [draw_heading(SCREEN_TITLES[scope], width), *rows, Content("")] if rows else []
-    note = f"{'Only these' if lines else 'No'} keys match '{query}'. Esc shows all." if query else LEGEND
+    if not query:
+        return [draw_paragraph("  ", LEGEND, width), Content(""), *lines]
+    note = f"{'Only these' if lines else 'No'} keys match '{query}'. Esc shows all."
     return [*lines, draw_paragraph("  ", note, width, styles.MUTED)]

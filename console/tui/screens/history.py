@@ -9,13 +9,9 @@ from msgspec.structs import replace
 from textual.app import ComposeResult
 from textual.content import Content
 
-from console.change.journal import JournalError, RunState
-from console.change.journal.history import JournalHistory
-from console.change.sharing.work import list_shared_changes
+from console.change.journal import RunState
 from console.change.takeover.transfer import read_shared_records
 from console.cluster.incidents.incident import Incident
-from console.cluster.incidents.timeline import build_timeline
-from console.cluster.text import clean
 from console.presentation import history
 from console.presentation.history import TABS, HistoryEntry, present_entry
 from console.presentation.incidents import describe_election_history_error
@@ -24,6 +20,7 @@ from console.replay.report_formats import save_history, save_report
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
 from console.tui.list_view import ListView
+from console.tui.live_history import LiveHistory, mark_entry
 from console.tui.screens.records import ChangeScreen, JournalRecordsScreen
 from console.tui.screens.report import read_report
 from console.tui.screens.text import TextScreen
@@ -32,8 +29,7 @@ from console.tui.view import get_navigator, show_errors
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
 from console.tui.widgets.rows import draw_rows, draw_sections
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_warning
-from console.tui.widgets.symbols import format_outcome
+from console.tui.widgets.styled_text import Cell, draw_warning
 from console.tui.widgets.table_data import Column, Row, TableData
 from console.values.times import format_time
 
@@ -46,6 +42,7 @@ class HistoryScreen(ListView[HistoryEntry]):
 
     key_scope = "timeline"
     hides_open_key = True
+    max_list_share = 0.5
 
     def __init__(self, feed: SnapshotFeed, folder: Path, cluster: str, tab: str) -> None:
         super().__init__()
@@ -54,17 +51,10 @@ class HistoryScreen(ListView[HistoryEntry]):
         """The directory of the journal and of saved files."""
         self._cluster = cluster
         self._tab = tab
-        self._has_journal = not feed.is_replay or feed.require_archive().state_dir is not None
-        """False for a saved period: the journal of this machine does not belong to it."""
-        self._journal = JournalHistory(folder, cluster)
-        self._problem = "reading the journal…" if self._has_journal else ""
-        self._is_reading = False
-        self._sources: object = None
-        self._timeline: tuple[Incident, ...] = ()
-        self._entries: list[HistoryEntry] = []
+        self._history = LiveHistory(feed, folder, cluster, self._fill_table)
 
     def compose(self) -> ComposeResult:
-        yield from compose_header(self._feed, "History, newest first")
+        yield from compose_header(self._feed, view="timeline")
         yield TextBlock(self._draw_warnings, id="since")
         yield from self.compose_list()
 
@@ -109,7 +99,7 @@ class HistoryScreen(ListView[HistoryEntry]):
             await self.action_report()
         elif entry and entry.change and not entry.change.records and self._feed.connected:
             self.run_worker(self._open_shared_change(entry, entry.change), group="shared", exclusive=True)
-        elif entry and entry.change and self._has_journal:
+        elif entry and entry.change and self._history.has_journal:
             self.app.push_screen(ChangeScreen(self._feed, entry, self._folder))
         elif entry:
             draw = partial(draw_sections, present_entry(entry))
@@ -120,7 +110,7 @@ class HistoryScreen(ListView[HistoryEntry]):
             await get_navigator(self.app).open_report(self.selected_item.failure.id)
 
     def action_records(self) -> None:
-        if self._has_journal:
+        if self._history.has_journal:
             change = self.selected_item.change if self.selected_item else None
             self.app.push_screen(JournalRecordsScreen(self._feed, change, self._folder))
 
@@ -132,12 +122,15 @@ class HistoryScreen(ListView[HistoryEntry]):
             if failure:
                 saved = await asyncio.to_thread(save_report, await read_report(self._feed, failure.id), self._folder)
             else:
-                saved = await asyncio.to_thread(save_history, self._folder, self._cluster, self._timeline, now)
+                saved = await asyncio.to_thread(save_history, self._folder, self._cluster, self._history.timeline, now)
             self.notify(saved, markup=False, timeout=12)
+
+    def name_item(self, item: HistoryEntry) -> str:
+        return item.subject
 
     def draw_item(self, item: HistoryEntry, width: int) -> list[Content]:
         summary = [row for _, rows in present_entry(item)[:1] for row in rows]
-        return [draw_heading(clean(item.subject, width - 6), width), *draw_rows(summary, width)]
+        return draw_rows(summary, width, 1)
 
     async def _open_shared_change(self, entry: HistoryEntry, change: RunState) -> None:
         """The records of a colleague's change are in the replica set; without them, its summary is shown."""
@@ -150,72 +143,43 @@ class HistoryScreen(ListView[HistoryEntry]):
         self.app.push_screen(ChangeScreen(self._feed, entry, self._folder))
 
     def _update(self) -> None:
-        self._merge_sources()
-        if self._has_journal and not self._is_reading:
-            self._is_reading = True
-            self.run_worker(self._read_journal())
-
-    async def _read_journal(self) -> None:
-        """Other processes write to the journal too."""
-        try:
-            await asyncio.to_thread(
-                self._journal.read_new, self._feed.session.journal if self._feed.connected else None
-            )
-            self._problem = ""
-        except JournalError as error:
-            self._problem = str(error)
-        self._is_reading = False
-        self._merge_sources()
-
-    def _merge_sources(self) -> None:
-        feed = self._feed
-        shared = list_shared_changes(feed.session.team.list_runs_of_others()) if feed.connected else []
-        changes = (*self._journal.changes, *shared) if self._has_journal else None
-        incidents, events = (feed.tracker.incidents, tuple(feed.tracker.events)) if feed.tracker else ((), ())
-        sources = incidents, (*events, *(feed.recorded_actions or self._journal.entries)), changes, self._problem
-        if sources != self._sources:
-            self._sources = sources
-            self._timeline = build_timeline(*sources[:2])
-            self._entries = history.build_history(self._timeline, changes)
-            self._fill_table()
+        self._history.merge_sources()
         redraw_text_blocks(self, "since")
+        self.run_worker(self._history.read_journal)
 
     def _fill_table(self) -> None:
-        self.items = {entry.key: entry for entry in history.select_entries(self._entries, self._tab)}
+        self.items = {entry.key: entry for entry in history.select_entries(self._history.entries, self._tab)}
         now = self._feed.snapshot.at if self._feed.snapshot else None
         rows = tuple(Row(key, _make_cells(entry, now)) for key, entry in self.items.items())
         what = Column("what", 24, 80, max_share=0.45)
         columns = Column("UTC", 5, 16), Column(""), what, Column("result", 12, expands=True)
-        empty_text = "the journal has not been read" if self._problem else "nothing is known yet"
+        empty_text = "the journal has not been read" if self._history.problem else "nothing is known yet"
         tabs = tuple(
-            Cell(f" {tab} {history.count_entries(self._entries, tab)} ", TAB_STYLES[tab == self._tab]) for tab in TABS
+            Cell(f" {tab} {history.count_entries(self._history.entries, tab)} ", TAB_STYLES[tab == self._tab])
+            for tab in TABS
         )
         hint = Cell(f"  {get_keymap(self.app).keys.get('timeline.next', 'tab')} switches", styles.MUTED)
         self.show_table(TableData("HISTORY", hint, columns, rows, empty_text, tabs=tabs))
+        redraw_text_blocks(self, "since")
 
     def _draw_warnings(self, width: int) -> list[Content]:
         """What is missing, and what needs the operator."""
         gap = self._feed.tracker.monitoring_gap_reason if self._feed.tracker else ""
         problems = (
-            self._problem,
+            self._history.problem,
             *self._feed.damage,
             gap and f"Not observed at present: {gap}.",
             describe_election_history_error(self._feed.snapshot),
             "" if self._feed.snapshot else "Not connected yet: only changes from the journal are shown.",
-            *history.list_journal_warnings(self._entries),
+            *history.list_journal_warnings(self._history.entries),
         )
         return [draw_warning(problem, width) for problem in problems if problem] or [Content("")]
 
 
 def _make_cells(entry: HistoryEntry, now: datetime | None) -> tuple[Cell, ...]:
     time = format_time(entry.at, "minutes", now, zone=False)
-    mark = Cell("·", styles.INACTIVE)
-    if entry.change:
-        mark = format_outcome(entry.change.outcome)
-    elif entry.failure and not entry.parent:
-        mark = Cell("■", styles.DOWN if entry.failure.is_open else styles.WARNING)
-    result = Cell(entry.result, styles.MUTED if mark.style in (styles.UP, styles.INACTIVE) else mark.style)
+    mark, result = mark_entry(entry)
     if entry.parent:
         return Cell(""), Cell(""), Cell(f"└ {time} {entry.title}", styles.MUTED), result
     title = Cell(entry.title, styles.BOLD if entry.is_incident else "")
-    return Cell(time, styles.MUTED), Cell(mark.text[0], mark.style), title, result
+    return Cell(time, styles.MUTED), mark, title, result

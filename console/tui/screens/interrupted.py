@@ -35,7 +35,7 @@ from console.tui.screens.title import compose_header
 from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock, redraw_text_blocks
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_paragraph, draw_problem, draw_warning
+from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph, draw_problem, draw_warning
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table_data import Column, Row, TableData
 from console.values.times import format_time, format_time_of_day
@@ -239,8 +239,11 @@ class InterruptedRunsScreen(ListView[UnfinishedRun]):
         lines = [draw_problem(self._problem, width)] if self._problem else []
         return [*lines, *(draw_warning(problem, width) for problem in team_problems)] or [Content("")]
 
+    def name_item(self, item: UnfinishedRun) -> str:
+        return "CURRENT STATE"
+
     def draw_item(self, item: UnfinishedRun, width: int) -> list[Content]:
-        lines = [draw_heading("CURRENT STATE", width), draw_paragraph("  ", item.summary, width)]
+        lines = [draw_paragraph("  ", item.summary, width)]
         if not isinstance(item, RunState):
             return [*lines, *_draw_shared_work(item, width)] if isinstance(item, SharedRun) else lines
         if item.run_id not in self._observations:

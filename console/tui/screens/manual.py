@@ -17,7 +17,7 @@ from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets import styles
 from console.tui.widgets.common import Prompt
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_paragraph
 from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (Column("title", 20, 70), Column("topic", 20, priority=5, expands=True))
@@ -69,7 +69,7 @@ class ManualScreen(ManualView):
         yield from compose_header(self._feed, f"Manual: {self._topic.name}")
         page = Markdown(self._topic.text, open_links=False)
         page.BULLETS = ["- "]  # some terminals lack Textual's own
-        yield VerticalScroll(page, id="page")
+        yield VerticalScroll(page, id="page", classes="framed")
         yield from self.compose_footer()
 
     @property
@@ -109,6 +109,9 @@ class TopicsScreen(ManualView, ListView[Topic]):
         if self.selected_item:
             self.app.push_screen(ManualScreen(self._feed, self.selected_item.name))
 
+    def name_item(self, item: Topic) -> str:
+        return item.title
+
     def draw_item(self, item: Topic, width: int) -> list[Content]:
         preview = self._excerpts[item] or shorten(remove_markup(item.own_text), PREVIEW_LENGTH, placeholder="...")
-        return [draw_heading(item.title, width), draw_paragraph(" ", preview, width)]
+        return [draw_paragraph(" ", preview, width)]

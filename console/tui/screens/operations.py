@@ -18,7 +18,7 @@ from console.tui.view import get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_paragraph
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 from console.values.duration import format_short_duration
@@ -82,13 +82,15 @@ class OperationsScreen(ListView[OperationRow]):
         entry = self.selected_item
         return entry.operation.id if entry and entry.operation else ""
 
+    def name_item(self, item: OperationRow) -> str:
+        return f"{present_operation(item.operation).label} on {item.member}" if item.operation else item.member
+
     def draw_item(self, item: OperationRow, width: int) -> list[Content]:
         """All its facts, also those whose columns are hidden."""
         if item.operation is None:
-            return [draw_heading(item.member, width), *draw_rows([present_backup_lock(item.member)], width)]
+            return draw_rows([present_backup_lock(item.member)], width)
         row = present_operation(item.operation)
-        title = draw_heading(f"{row.label} on {item.member}", width)
-        return [title, draw_paragraph("  ", row.value, width), *draw_rows(row.details, width)]
+        return [draw_paragraph("  ", row.value, width), *draw_rows(row.details, width)]
 
     def _start_read(self) -> None:
         if self.is_active and not self._is_reading:

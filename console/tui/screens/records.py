@@ -26,7 +26,7 @@ from console.tui.screens.title import compose_header
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows, draw_sections
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_note, draw_paragraph
+from console.tui.widgets.styled_text import Cell, draw_note, draw_paragraph
 from console.tui.widgets.table_data import Column, Row, TableData
 from console.values.times import format_time_of_day
 
@@ -81,8 +81,11 @@ class JournalRecordsScreen(ListView[Record]):
             draw = partial(draw_sections, present_record(record))
             self.app.push_screen(TextScreen(f"Record {record.seq}", draw, self._feed, self.clipboard_text, record.at))
 
+    def name_item(self, item: Record) -> str:
+        return f"Record {item.seq}"
+
     def draw_item(self, item: Record, width: int) -> list[Content]:
-        return [draw_heading(f"Record {item.seq}", width), draw_paragraph("  ", summarize_record(item), width)]
+        return [draw_paragraph("  ", summarize_record(item), width)]
 
     @property
     def selected_time(self) -> datetime | None:

@@ -35,7 +35,7 @@ class TextScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         yield from compose_header(self._feed, self._heading)
-        with VerticalScroll(id="page"):
+        with VerticalScroll(id="page", classes="framed"):
             yield TextBlock(self._draw, id="text")
         yield from self.compose_footer()
 

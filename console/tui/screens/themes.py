@@ -13,13 +13,11 @@ from console.presentation.tiers import present_server_state
 from console.tui.feed import SnapshotFeed
 from console.tui.list_view import ListView
 from console.tui.screens.dashboard.tables import make_cell
-from console.tui.screens.title import format_environment
-from console.tui.screens.verdict import VerdictLine
+from console.tui.screens.title import compose_header, format_environment
 from console.tui.themes import ThemeLibrary
 from console.tui.view import get_navigator
 from console.tui.widgets import styles
-from console.tui.widgets.common import make_label
-from console.tui.widgets.styled_text import Cell, draw_heading, draw_line
+from console.tui.widgets.styled_text import Cell, draw_line
 from console.tui.widgets.symbols import CELL_BY_HEALTH, CELL_BY_SEVERITY, SPARE_NODE_CELL, format_status
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -33,25 +31,23 @@ class ThemesScreen(ListView[Theme]):
     key_scope = "themes"
     open_action = "use_theme(False)"
 
-    def __init__(self, feed: SnapshotFeed, library: ThemeLibrary, cluster: str) -> None:
+    def __init__(self, feed: SnapshotFeed, library: ThemeLibrary) -> None:
         super().__init__()
         self._feed = feed
         self.items = {theme.name: theme for theme in library.themes}
-        self._cluster = cluster
         self._previous_theme = ""
         self._is_chosen = False
 
     def compose(self) -> ComposeResult:
         """The list and the preview."""
-        yield make_label(f" Themes   {self._cluster}", id="title")
-        yield VerdictLine(self._feed)
+        yield from compose_header(self._feed, "Themes")
         yield from self.compose_list()
 
     def on_mount(self) -> None:
         """Select the current theme."""
-        self._previous_theme = self.app.theme
         rows = [Row(name, (Cell(name, styles.BOLD), Cell(_describe(theme)))) for name, theme in self.items.items()]
-        self.query_one(Table).show(TableData("THEMES", Cell(""), COLUMNS, rows, "no themes"))
+        self.show_table(TableData("THEMES", Cell(""), COLUMNS, rows, "no themes"))
+        self._previous_theme = self.app.theme
         self.select_row(self._previous_theme)
 
     def on_unmount(self) -> None:
@@ -61,6 +57,7 @@ class ThemesScreen(ListView[Theme]):
 
     def on_table_cursor_moved(self) -> None:
         """Apply the selected theme as a preview."""
+        super().on_table_cursor_moved()
         if (name := self.query_one(Table).selected_key) and self.app.theme != name and self._previous_theme:
             self.app.theme = name
 
@@ -69,6 +66,9 @@ class ThemesScreen(ListView[Theme]):
             self._is_chosen = True
             get_navigator(self.app).use_theme(name, save)
             self.dismiss()
+
+    def name_item(self, item: Theme) -> str:
+        return "PREVIEW"
 
     def draw_item(self, item: Theme, width: int) -> list[Content]:
         """Every style of the screens with an example."""
@@ -83,8 +83,7 @@ class ThemesScreen(ListView[Theme]):
             "findings": [*severity, format_environment("production"), format_environment("test")],
             "text": [Cell("► changing", styles.CHANGING), Cell("a key", styles.KEY_HINT)],
         }
-        rows = (line for label, cells in examples.items() for line in _wrap_cells(label, cells, width))
-        return [draw_heading("PREVIEW", width), *rows]
+        return [line for label, cells in examples.items() for line in _wrap_cells(label, cells, width)]
 
 
 def _wrap_cells(label: str, cells: list[Cell], width: int) -> Iterator[Content]:

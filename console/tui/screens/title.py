@@ -1,41 +1,96 @@
-"""The first two lines of a screen: its title with cluster and environment, and the verdict."""
+"""The first two lines of every screen: the header with the cluster, the views and the time, and the verdict."""
 
+from collections.abc import Callable, Iterator, Sequence
+from itertools import product
+from typing import NamedTuple
+
+from rich.cells import cell_len
+from textual import events
 from textual.app import ComposeResult
 from textual.content import Content
 
-from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean
+from console.tui.commands import COMMANDS_BY_ID, Command
 from console.tui.feed import SnapshotFeed
+from console.tui.keymap import get_keymap
 from console.tui.screens.verdict import AutoRefreshLine, VerdictLine
+from console.tui.view import View
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_line
-from console.values.times import format_time
+from console.values.times import format_time, format_time_of_day
+
+PRODUCT_NAME = "Watchkeeper"
+TAB_VIEWS = ("dashboard", "topology", "timeline", "findings", "runbooks")
+"""The views that the header lists."""
+MIN_WIDTH_FOR_DETAILS = 100
+"""From this width, the header has the ID of a run, and the reason why the console is read-only."""
+MIN_TITLE_WIDTH = 10
 
 
-def compose_header(feed: SnapshotFeed, title: str, run: str = "") -> ComposeResult:
-    """Both lines, for a title that does not change."""
-    yield AutoRefreshLine(feed, lambda width: draw_title(title, feed, width, run), "title")
+class Tab(NamedTuple):
+    """A view in the header."""
+
+    key: str
+    command: Command
+    is_current: bool
+
+
+def compose_header(feed: SnapshotFeed, title: str = "", run: str = "", *, view: str = "") -> ComposeResult:
+    """Both lines. One of `TAB_VIEWS` gives its name as `view`, and every other screen its title."""
+    yield Header(feed, lambda: title, view=view, run=run)
     yield VerdictLine(feed)
 
 
+class Header(AutoRefreshLine):
+    """The first line, which is drawn again with each snapshot. A click on a view opens it."""
+
+    def __init__(
+        self,
+        feed: SnapshotFeed,
+        get_title: Callable[[], str] = str,
+        *,
+        view: str = "",
+        run: str = "",
+        list_notes: Callable[[], Sequence[Cell]] = tuple,
+        id: str = "title",
+    ) -> None:
+        super().__init__(feed, self._draw_header, id)
+        self._get_title = get_title
+        self._view = view
+        self._run = run
+        self._list_notes = list_notes
+        self._text = ""
+
+    def on_click(self, event: events.Click) -> None:
+        for tab in self._list_tabs():
+            start = self._text.find(f" {_label_tab(tab)} ")
+            if start >= 0 and 0 <= event.x - cell_len(self._text[:start]) < len(_label_tab(tab)) + 2:
+                self.app.call_later(self.screen.run_action, tab.command.action)
+
+    def _draw_header(self, width: int) -> Content:
+        title = self._get_title()
+        names = _list_names(self._feed, title, self._run, width, getattr(self.app, "cluster", ""))
+        line = _fit_header([*names, *self._list_notes()], self._list_tabs(), self._feed, width, has_title=bool(title))
+        self._text = line.plain
+        return line
+
+    def _list_tabs(self) -> list[Tab]:
+        """None on a screen on which their keys do not work, such as a plan."""
+        if not isinstance(self.screen, View):
+            return []
+        keymap = get_keymap(self.app)
+        tabs = []
+        for view in TAB_VIEWS:
+            command = COMMANDS_BY_ID[f"view.{view}"]
+            keys = keymap.format_keys(command).split()
+            if not self._feed.is_replay or view == self._view or not self._feed.find_view_problem(view):
+                tabs.append(Tab(next(filter(str.isdigit, keys), keys[0]), command, view == self._view))
+        return tabs
+
+
 def draw_title(title: str, feed: SnapshotFeed, width: int, run: str = "") -> Content:
-    """A title with cluster and environment."""
-    if feed.is_replay and feed.snapshot is not None:
-        mark = format_replay_indicator(feed.snapshot)
-        name = f"   {feed.snapshot.cluster}"
-        return draw_line(mark, f" {clean(title, max(10, width - len(mark.text) - len(name) - 1))}{name}")
-    if not feed.connected:
-        return draw_line(Cell(f" {title}", "bold"))
-    cluster = f"   {feed.session.cluster}  "
-    badge = format_environment(feed.session.environment, feed.session.cluster)
-    tail = f"   run {run}" if run and width >= 100 else ""
-    room = max(10, width - len(cluster) - len(badge.text) - len(tail) - 2)
-    return draw_line(f" {clean(title, room)}{cluster}", badge, tail)
-
-
-def format_replay_indicator(snapshot: Snapshot) -> Cell:
-    """The beginning of every screen of a replay."""
-    return Cell(f" REPLAY {format_time(snapshot.at)} ", styles.ALERT)
+    """The header of a screen that draws it itself, without the views."""
+    return _fit_header(_list_names(feed, title, run, width), (), feed, width, has_title=True)
 
 
 def format_environment(name: str, cluster: str = "") -> Cell:
@@ -44,3 +99,66 @@ def format_environment(name: str, cluster: str = "") -> Cell:
     if name == cluster and not production:
         return Cell("")
     return Cell(f" {name.upper()} " if production else name, styles.ALERT if production else styles.KEY_HINT)
+
+
+def _list_names(feed: SnapshotFeed, title: str, run: str, width: int, cluster: str = "") -> list[Cell]:
+    """What is always shown: the title, which is cut where there is no room, and the cluster with its environment."""
+    snapshot = feed.snapshot
+    cells = [Cell(f" REPLAY {format_time(snapshot.at)} ", styles.ALERT)] if feed.is_replay and snapshot else []
+    cluster = snapshot.cluster if snapshot else cluster
+    names = [Cell(f" {cluster}", "" if title else styles.BOLD)]
+    if snapshot and (badge := format_environment(snapshot.environment, cluster)).text:
+        names += [Cell("  "), badge]
+    if feed.connected and feed.session.read_only:
+        reason = feed.session.journal_problem if width >= MIN_WIDTH_FOR_DETAILS and not title else ""
+        names += [Cell("  READ-ONLY", f"{styles.WARNING} bold"), Cell(reason and f": {reason}", styles.WARNING)]
+    if run and width >= MIN_WIDTH_FOR_DETAILS:
+        names.append(Cell(f"   run {run}", styles.MUTED))
+    if title:
+        room = max(MIN_TITLE_WIDTH, width - _measure([*cells, *names]) - 4)
+        cells.append(Cell(f" {clean(title, room)}  ", styles.BOLD))
+    return [*cells, *names]
+
+
+def _fit_header(
+    names: Sequence[Cell], tabs: Sequence[Tab], feed: SnapshotFeed, width: int, *, has_title: bool
+) -> Content:
+    """The fullest form that fits. The date is left out first, then the product's name, the views and the time."""
+    product_name = Cell("" if has_title or feed.is_replay else f" {PRODUCT_NAME} ", styles.KEY_HINT)
+    clocks = _list_clocks(feed)
+    margins = [*((product_name, clock) for clock in clocks), (Cell(""), clocks[-1])]
+    for views, (name, clock) in product(_list_tab_forms(tabs), margins):
+        free = width - _measure([name, *names, *views, clock])
+        if free >= 1:
+            return draw_line(name, *names, " " * free, *views, clock)
+    return draw_line(*names)
+
+
+def _list_clocks(feed: SnapshotFeed) -> list[Cell]:
+    """With the date, and without it. A replay has its time at the left."""
+    if feed.snapshot is None or feed.is_replay:
+        return [Cell("")]
+    return [Cell(f" {format_time(feed.snapshot.at)} "), Cell(f" {format_time_of_day(feed.snapshot.at)} ")]
+
+
+def _list_tab_forms(tabs: Sequence[Tab]) -> Iterator[list[Cell]]:
+    """All with their names; if one of them is open, only that with its name; and none."""
+    yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=True)]
+    if any(tab.is_current for tab in tabs):
+        yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=False)]
+    yield []
+
+
+def _draw_tab(tab: Tab, *, is_named: bool) -> list[Cell]:
+    """The current one has brackets, so that it does not differ by colour alone."""
+    if tab.is_current:
+        return [Cell(f"[{_label_tab(tab)}]", styles.KEY_HINT)]
+    return [Cell(f" {tab.key} ", styles.KEY_HINT), Cell(f"{tab.command.title} " if is_named else "", styles.MUTED)]
+
+
+def _label_tab(tab: Tab) -> str:
+    return f"{tab.key} {tab.command.title}"
+
+
+def _measure(cells: Sequence[Cell]) -> int:
+    return sum(cell_len(cell.text) for cell in cells)

@@ -112,7 +112,10 @@ def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]
 
 
 def _describe_losses(limit: FaultTolerance) -> list[Cell]:
-    """All tiers, those without a condition, and only the weakest one; or the machines, if they have several roles."""
+    """All tiers, those without a condition, and only the weakest one; or the machines, if they have several roles.
+
+    A list that lacks a tier ends with an ellipsis.
+    """
     condition = " (if clients switch)" if limit.must_clients_switch else ""
     if limit.machines is not None:
         text = f"can lose {pluralize(limit.machines, 'machine')}{condition}"
@@ -123,7 +126,8 @@ def _describe_losses(limit: FaultTolerance) -> list[Cell]:
         del counts["balancer"]
     unconditional = [tier for tier in counts if not (condition and tier == "balancer")]
     forms = counts, unconditional, [min(reversed(counts), key=counts.__getitem__)]
-    return [Cell(f"can lose {', '.join(texts[tier] for tier in form)}", styles.MUTED) for form in forms]
+    lists = ([*(texts[tier] for tier in form), *(["…"] if len(form) < len(counts) else [])] for form in forms)
+    return [Cell(f"can lose {', '.join(items)}", styles.MUTED) for items in lists]
 
 
 def _join(cells: list[Cell]) -> Content:

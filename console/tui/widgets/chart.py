@@ -21,6 +21,7 @@ EVENT_MARKER_SYMBOL = "▲"
 BLOCKS = " ▁▂▃▄▅▆▇█"
 """By their height in eighths of a line."""
 CHART_STYLE = "$primary 55%"
+FAILURE_STYLE = "$error"
 
 
 def draw_chart(series: Series, now_s: float, width: int, height: int) -> list[list[Cell]]:
@@ -28,10 +29,10 @@ def draw_chart(series: Series, now_s: float, width: int, height: int) -> list[li
     top = _find_axis_max(series)
     labels = (f"{top / 1000:g}k" if top >= 1000 else f"{top:g}", *[""] * (height - 2), "0")
     axis = [(Cell(f"{y:>{AXIS_LABEL_WIDTH}}", styles.MUTED), Cell("┤" if y else "│", "$frame")) for y in labels]
-    rows = plot_series(series, now_s, width - AXIS_LABEL_WIDTH - 1, height)
+    rows = draw_plot(series, now_s, width - AXIS_LABEL_WIDTH - 1, height)
     return [
         _draw_title(series, width),
-        *([*tick, Cell(row, CHART_STYLE)] for tick, row in zip(axis, rows, strict=True)),
+        *([*tick, *row] for tick, row in zip(axis, rows, strict=True)),
     ]
 
 
@@ -64,6 +65,16 @@ def _join_equal_styles(cells: Sequence[Cell]) -> list[Cell]:
     return [Cell("".join(cell.text for cell in run), style) for style, run in runs]
 
 
+def draw_plot(series: Series, now_s: float, width: int, height: int) -> list[list[Cell]]:
+    """The lines of an area chart. Failures are red, and the times without any are grey."""
+    rows = plot_series(series, now_s, width, height)
+    if not series.counts_failures:
+        return [[Cell(row, CHART_STYLE)] for row in rows]
+    peaks = compute_column_peaks(series.points, now_s, width, series.span_s)
+    colours = [FAILURE_STYLE if peak else "$frame" for peak in peaks]
+    return [_join_equal_styles(list(map(Cell, row, colours))) for row in rows]
+
+
 def plot_series(series: Series, now_s: float, width: int, height: int) -> list[str]:
     """The lines of an area chart; 0 is an eighth of a line high, to differ from a gap."""
     top = _find_axis_max(series)
@@ -83,7 +94,7 @@ def format_latest_value(series: Series) -> Cell:
     value = series.points[-1][1] if series.points else None
     if value is None:
         return Cell("unknown", styles.MUTED)
-    return Cell(_format_with_unit(value, series.unit), styles.BOLD)
+    return Cell(_format_with_unit(value, series.unit), styles.DOWN if series.counts_failures and value else styles.BOLD)
 
 
 def _format_with_unit(value: float, unit: str) -> str:

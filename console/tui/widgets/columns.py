@@ -39,6 +39,9 @@ class ColumnLayout:
         self.gap = 2 if sum(widths[n] + 2 for n in shown if columns[n].priority > MAX_OPTIONAL_PRIORITY) <= room else 1
         while len(shown) > 1 and sum(widths[n] + self.gap for n in shown) - self.gap > room:
             shown.remove(min(shown, key=lambda n: (columns[n].priority, -n)))
+        if title_width and self.gap == 1:  # the second column begins where it does in the tables above and below
+            widths[0] += 1
+            widths[data.title_columns - 1] -= 1
         free = room - sum(widths[n] + self.gap for n in shown) + self.gap
         self.widths = tuple((n, widths[n] + (max(0, free) if columns[n].expands else 0)) for n in shown)
         return before != (self.widths, self.gap)

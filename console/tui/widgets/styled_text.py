@@ -55,7 +55,7 @@ def draw_paragraph(
     text = QUOTED_COMMAND_PATTERN.sub(r"\1", text) if commands else text
     prefix = Cell(prefix) if isinstance(prefix, str) else prefix
     cells = [prefix] if isinstance(prefix, Cell) else list(prefix)
-    prefix_width = sum(len(cell.text) for cell in cells)
+    prefix_width = sum(cell_len(cell.text) for cell in cells)
     margin = prefix_width if indent is None else indent
     rows = textwrap.wrap(
         clean(text, limit=2000),
@@ -73,7 +73,7 @@ def draw_paragraph(
 
 def draw_heading(text: str, width: int) -> Content:
     """A title with a horizontal rule."""
-    return draw_line(Cell(f"── {text} ", "bold"), Cell("─" * max(0, width - len(text) - 4), "$frame"))
+    return draw_line(Cell(f"── {text} ", "bold"), Cell("─" * max(0, width - cell_len(text) - 4), "$frame"))
 
 
 def draw_problem(text: str, width: int) -> Content:

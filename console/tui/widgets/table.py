@@ -165,6 +165,16 @@ class Table(ScrollView, can_focus=True):
     def action_sort(self, letter: str) -> None:
         """Sort by the column that starts with the letter; again: in reverse; a third time: in the original order."""
         columns = [n for n, column in enumerate(self._data.columns) if column.title.lower().startswith(letter)]
+        self._select_next_order(columns)
+
+    def _sort_by_column_at(self, x: int) -> None:
+        start = 1
+        for index, width in self._columns.widths:
+            if start <= x < start + width and self._data.columns[index].title:
+                self._select_next_order([index])
+            start += width + self._columns.gap
+
+    def _select_next_order(self, columns: Sequence[int]) -> None:
         orders = [SortOrder(index, descending) for index in columns for descending in (False, True)]
         if orders:
             position = orders.index(self.row_order) + 1 if self.row_order in orders else 0
@@ -243,8 +253,10 @@ class Table(ScrollView, can_focus=True):
         self.action_move(pages * max(1, self.size.height - self._header_height))
 
     def on_click(self, event: events.Click) -> None:
-        """Select a row, or open the selected one."""
+        """Select a row, open the selected one, or sort by a column."""
         y = event.y - self._framed
+        if y == self._header_height - 1:
+            self._sort_by_column_at(event.x - self._framed)
         index = y - self._header_height + self.scroll_offset.y
         if y >= self._header_height and index < len(self._rows):
             if index == self.cursor:
@@ -359,6 +371,8 @@ class Table(ScrollView, can_focus=True):
         margin = "" if self._framed else " "
         pointer = "►" if self.has_focus else margin
         summary = [] if self._title_width and (flags or more) else [Cell(f"{data.summary.text}  ", data.summary.style)]
+        if self._framed and data.frame_note and not (flags or more):
+            summary = [Cell(f"{data.summary.text} ", data.summary.style), Cell(data.frame_note, styles.MUTED)]
         cells = [Cell(f"{pointer}{data.title}  ", "bold"), *data.tabs, *flags, *summary, *more]
         return [*cells[:-1], Cell(cells[-1].text.rstrip(), cells[-1].style)]
 

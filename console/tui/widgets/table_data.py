@@ -112,6 +112,8 @@ class TableData(Immutable):
     """Without a frame, the title takes the place of the headings of so many columns; 0: it has a line of its own."""
     tabs: tuple[Cell, ...] = ()
     """Shown after the title."""
+    frame_note: str = ""
+    """Follows the summary in a frame, which has more room than the line of the headings."""
     planned_keys: tuple[str, ...] = ()
     """The rows that a change concerns. They are marked and never hidden, and the first one is kept in view."""
 

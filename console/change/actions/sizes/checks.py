@@ -6,12 +6,12 @@ from msgspec.structs import replace
 
 from console.change.actions.sizes.cache import CacheChange
 from console.change.operations.members.fixes import UNREAD_FIX
-from console.change.operations.nodes.proofs import format_size
 from console.change.values.plan import Check
 from console.change.values.proof import is_outdated
 from console.cluster.sizing import GIB, MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
 from console.cluster.snapshot import Node, Size, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine
+from console.cluster.snapshot.node import format_size
 from console.cluster.snapshot.services import list_service_nodes
 from console.cluster.text import join_names
 from console.values.bytesize import format_bytes

@@ -30,7 +30,7 @@ from console.change.actions.sizes.workers import (
 )
 from console.change.operations.members.member_state import check_backup_lock
 from console.change.operations.nodes.operations import Resize
-from console.change.operations.nodes.proofs import HasServiceState, NodeHasSize, format_size
+from console.change.operations.nodes.proofs import HasServiceState, NodeHasSize
 from console.change.operations.sizes.proofs import CacheWithinLimit
 from console.change.values.action import (
     Action,
@@ -45,6 +45,7 @@ from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.sizing import MIB, compute_default_cache_bytes, compute_max_cache_bytes
 from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.node import format_size
 from console.cluster.snapshot.questions import CacheQuestion, DiskQuestion
 from console.values.abridged import Abridged
 from console.values.bytesize import ByteSize, format_bytes, format_exact_bytes

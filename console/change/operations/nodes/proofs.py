@@ -20,8 +20,9 @@ from console.cluster.snapshot import (
     Snapshot,
     SpareMember,
 )
+from console.cluster.snapshot.node import format_size
 from console.cluster.snapshot.questions import StopQuestion
-from console.cluster.text import join_names, pluralize
+from console.cluster.text import join_names
 from console.values.bytesize import format_exact_bytes
 from console.values.immutable import Immutable
 
@@ -183,14 +184,3 @@ def _is_state_known(snapshot: Snapshot, member: Member, since_s: float) -> bool:
     """Its state was read, or all other members have reported that it does not answer."""
     peers = [snapshot.find_member(name) for name, _ in member.seen_by] if is_unreachable_by_all(member) else [member]
     return all(peer is not None and not is_outdated(peer.age_s, since_s) for peer in peers)
-
-
-def format_size(size: Size, memory_suffix: str = " of memory") -> str:
-    """`2 cpus, 4 GiB of memory`; empty if no value is set."""
-    parts = (
-        None if size.cpus is None else f"{size.cpus:g} {'cpu' if size.cpus == 1 else 'cpus'}",
-        None if size.memory_bytes is None else format_exact_bytes(size.memory_bytes) + memory_suffix,
-        None if size.cache_bytes is None else f"{format_exact_bytes(size.cache_bytes)} of cache",
-        None if size.workers is None else pluralize(size.workers, "worker"),
-    )
-    return ", ".join(part for part in parts if part)

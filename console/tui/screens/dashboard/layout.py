@@ -11,7 +11,12 @@ FRAME_HEIGHT = 2
 MIN_TITLE_WIDTHS = {"balancer": 27, "replica_set": 36}
 SESSIONS_WIDTH = 6
 MIN_CHART_HEIGHT = 4
-MAX_HOSTS_HEIGHT = 13
+MIN_WIDTH_FOR_HOSTS_BESIDE_HISTORY = 180
+MIN_SELECTION_HEIGHT = 5
+MAX_SELECTION_HEIGHT = 18
+MAX_NARROW_SELECTION_HEIGHT = 8
+MIN_NARROW_ROOM_FOR_HISTORY = 8
+"""With fewer lines, the last change is shown below the verdict instead."""
 
 
 class PanelSize(NamedTuple):
@@ -23,10 +28,16 @@ class PanelSize(NamedTuple):
 
 
 def compute_tier_widths(width: int, essential: Mapping[str, int]) -> dict[str, int]:
-    """The shares of the tiers side by side; empty if their columns and titles would not fit."""
+    """The widths of the tiers side by side; empty if their columns and titles would not fit."""
     widths = {tier: max(essential[tier] + FRAME_HEIGHT, MIN_TITLE_WIDTHS.get(tier, 0)) for tier in TIERS}
     free = width - sum(widths.values())
-    return widths | {"app": widths["app"] + min(free, SESSIONS_WIDTH)} if free >= 0 else {}
+    if free < 0:
+        return {}
+    widths["app"] += min(free, SESSIONS_WIDTH)
+    free = width - sum(widths.values())
+    widths["balancer"] += free // 10
+    widths["replica_set"] += free // 2
+    return widths | {"app": width - widths["balancer"] - widths["replica_set"]}
 
 
 def compute_tier_heights(
@@ -49,22 +60,56 @@ def share_lines(room: int, lines: Mapping[str, int], spares: Mapping[str, int]) 
     return heights
 
 
-def compute_panel_heights(room: int, lines: Mapping[str, int], *, wide: bool) -> dict[str, int]:
-    """The parts below the tiers, from the lines of their contents; the charts get what the others leave."""
+def compute_panel_heights(
+    room: int, lines: Mapping[str, int], *, wide: bool, is_beside: bool = False, taken: int = 0
+) -> dict[str, int]:
+    """The parts below the tiers, from the lines of their contents.
+
+    The card and NOW take their lines from the selected node and the charts, so that the other parts keep their places.
+    Only when those are used up, the hosts and then the history give way. `is_beside`: these two are side by side.
+    `taken`: the lines that notices and the tour have for a while, which the last part gives up.
+    """
     border = FRAME_HEIGHT if wide else 1
-    below = min(max(lines["below"], 9), room // 2, MAX_HOSTS_HEIGHT) if wide else room // 3
-    parts = [
-        PanelSize("findings", 1, lines["findings"]),
-        PanelSize("now", 1 + border, lines["now"] + border),
-        PanelSize("grid", min(lines["grid"], 3) + border, min(lines["grid"] + border, room // 2)),
-        PanelSize("below", 5 if wide else 2, below),
-    ]
     heights = {}
-    for part in parts:
-        height = min(room, part.preferred_height)
+    left = room
+    for part in (PanelSize("findings", 1, lines["findings"]), PanelSize("now", 1 + border, lines["now"] + border)):
+        height = min(left, part.preferred_height)
         heights[part.name] = height if lines[part.name] and height >= part.min_height else 0
-        room -= heights[part.name]
-    return heights | {"trends": room if lines["trends"] and (room > border or not wide) else 0}
+        left -= heights[part.name]
+    selection = min(left, MIN_SELECTION_HEIGHT) if left >= border else 0
+    left -= selection
+    calm_room = room + taken
+    grid = min(lines["grid"] + border, calm_room // 3) if lines["grid"] else 0
+    heights["grid"] = _fit(grid, left, 1 + border)
+    left -= heights["grid"]
+    history, hosts = _divide_lower_part(calm_room - grid, lines["node"], wide=wide, is_beside=is_beside)
+    if is_beside:
+        below = _fit(history - taken, left, 2 + border)
+        heights |= {"events": below, "node": below if hosts else 0, "below": below}
+    else:
+        heights["events"] = _fit(history, left, 1 + border)
+        heights["node"] = _fit(hosts - taken, left - heights["events"], 2 + border)
+        heights["below"] = heights["events"] + heights["node"]
+    middle = selection + left - heights["below"]
+    if wide:
+        return heights | {"middle": middle, "selection": middle, "trends": middle}
+    selection = min(middle, MAX_NARROW_SELECTION_HEIGHT)
+    return heights | {"middle": middle, "selection": selection, "trends": middle - selection}
+
+
+def _divide_lower_part(room: int, host_lines: int, *, wide: bool, is_beside: bool) -> tuple[int, int]:
+    """The heights of the history and the hosts of a cluster without a card."""
+    if not wide:
+        return (room // 3 if room >= MIN_NARROW_ROOM_FOR_HISTORY else 0), 0
+    if is_beside:
+        height = max(room * 2 // 5, room - MAX_SELECTION_HEIGHT)
+        return height, min(host_lines, height)
+    hosts = min(host_lines, room * 3 // 8)
+    return max(room // 5, room - hosts - MAX_SELECTION_HEIGHT), hosts
+
+
+def _fit(height: int, room: int, min_height: int) -> int:
+    return min(height, room) if min(height, room) >= min_height else 0
 
 
 def allocate_heights(room: int, parts: Sequence[PanelSize]) -> dict[str, int]:

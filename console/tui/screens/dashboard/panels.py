@@ -15,10 +15,15 @@ from console.cluster.verdict.topology import sort_by_domain
 from console.cluster.verdict.verdict import Condition
 from console.tui.chart_history import format_span
 from console.tui.feed import SnapshotFeed
-from console.tui.screens.dashboard.layout import MIN_CHART_HEIGHT
 from console.tui.screens.dashboard.tables import MIN_SERVERS_FOR_GRID
 from console.tui.widgets import styles
-from console.tui.widgets.chart import CHART_STYLE, draw_chart_grid, draw_time_axis, format_latest_value, plot_series
+from console.tui.widgets.chart import (
+    AXIS_LABEL_WIDTH,
+    draw_plot,
+    draw_time_axis,
+    format_latest_value,
+    format_number,
+)
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.styled_text import Cell, draw_line
 from console.tui.widgets.symbols import CELL_BY_HEALTH
@@ -29,13 +34,14 @@ CHART_MARKER_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "l
 """The kinds of events that are marked below the graphs: changes by operators, and new Primaries."""
 HEALTHY_REDRAWS_PER_SPAN = 45
 """How often the trends of a healthy cluster change, every 20 s for 15 minutes: the bytes count on a slow line."""
-MIN_HEIGHT_FOR_TWO_ROWS = 10
+MAX_GRAPH_HEIGHT = 5
+GRAPH_LABEL_WIDTH = 22
 NO_DOMAIN_LABEL = "no domain"
 SERVER_GRID_TITLE = "SERVERS BY FAILURE DOMAIN"
 
 
 def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
-    """Requests, errors, response time and lag; in one line if there is no room for charts."""
+    """Requests, errors, response time and lag; those that stay at zero share one line."""
     if not (samples := feed.chart_samples):
         return "", []
     span_s = feed.charts.fit_span_s(samples)
@@ -50,12 +56,20 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
         )
     curves = make_cluster_series(samples, span_s)
     title = f"LAST {format_span(span_s).upper()}"
-    if height < MIN_CHART_HEIGHT:
-        return title, [_draw_sparklines(curves, samples[-1].at_s, width)]
-    rows = 2 if height >= MIN_HEIGHT_FOR_TWO_ROWS else 1
-    columns = len(curves) // rows
-    size = (width - 1) // columns - 1, height // rows - 2
-    return title, draw_chart_grid(curves, samples[-1].at_s, size, columns, draw_axis(feed, span_s, size[0]))
+    now_s = samples[-1].at_s
+    moving = [curve for curve in curves if any(curve.known_values)]
+    at_zero = [curve for curve in curves if not any(curve.known_values)]
+    flat = [_draw_flat_curves(at_zero, width)] if at_zero else []
+    room = height - len(flat)
+    if room < len(moving):
+        return title, [_draw_sparklines(curves, now_s, width)] if height > 0 else []
+    has_axis = room > len(moving) > 0
+    graph_height = min(MAX_GRAPH_HEIGHT, (room - has_axis) // max(1, len(moving)))
+    lines = [line for curve in moving for line in _draw_graph(curve, now_s, width, graph_height)]
+    if has_axis:
+        indent = GRAPH_LABEL_WIDTH - AXIS_LABEL_WIDTH - 1
+        lines.append(draw_line(" " * indent, *draw_axis(feed, span_s, width - indent - 1)))
+    return title, [*lines, *flat]
 
 
 def make_chart_key(feed: SnapshotFeed) -> object:
@@ -74,6 +88,31 @@ def draw_axis(feed: SnapshotFeed, span_s: float, width: int) -> list[Cell]:
     )
 
 
+def _draw_flat_curves(curves: Sequence[Series], width: int) -> Content:
+    """`errors 0/s   lag 0 s   all the time`."""
+    line = Content("  ").join(_draw_label(curve) for curve in curves)
+    has_gap = any(not curve.points or curve.points[-1][1] is None for curve in curves)
+    note = draw_line(Cell("  all the time", styles.MUTED))
+    return line if has_gap or line.cell_length + note.cell_length > width else line + note
+
+
+def _draw_label(curve: Series) -> Content:
+    return draw_line(Cell(f" {curve.title} ", styles.MUTED), format_latest_value(curve))
+
+
+def _draw_graph(curve: Series, now_s: float, width: int, height: int) -> list[Content]:
+    """An area chart. Its name and the current value are at the left, with the highest value below them."""
+    labels = [
+        _draw_label(curve),
+        draw_line(Cell(f"   max {format_number(max(curve.known_values))}", styles.MUTED)),
+    ][:height]
+    labels = [*[Content("")] * (height - len(labels)), *labels]
+    rows = draw_plot(curve, now_s, max(1, width - GRAPH_LABEL_WIDTH - 1), height)
+    return [
+        label.truncate(GRAPH_LABEL_WIDTH, pad=True) + draw_line(*row) for label, row in zip(labels, rows, strict=True)
+    ]
+
+
 def _draw_sparklines(curves: Sequence[Series], now_s: float, width: int) -> Content:
     """One line with the current values and small graphs."""
     labels = [(f" {curve.title.split()[0]} ", format_latest_value(curve)) for curve in curves]
@@ -82,7 +121,7 @@ def _draw_sparklines(curves: Sequence[Series], now_s: float, width: int) -> Cont
     for (title, value), curve in zip(labels, curves, strict=True):
         cells += [Cell(title, styles.MUTED), value, Cell(" ")]
         if room >= MIN_SPARKLINE_WIDTH:
-            cells += [Cell(plot_series(curve, now_s, room, 1)[0], CHART_STYLE), Cell(" ")]
+            cells += [*draw_plot(curve, now_s, room, 1)[0], Cell(" ")]
     return draw_line(*cells)
 
 

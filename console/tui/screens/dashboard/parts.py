@@ -1,24 +1,30 @@
 """The parts of the dashboard that need a snapshot: their widgets, heights and contents."""
 
-from collections.abc import Callable, Mapping
-from itertools import islice
+from collections.abc import Mapping
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from textual.containers import Container
 from textual.content import Content
 from textual.widget import Widget
 
+from console.cluster.incidents.pauses import list_measured_pauses
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import pluralize
 from console.presentation.card import Card, count_tips, list_causes, present_card
+from console.presentation.main_actions import choose_main_action
+from console.presentation.node_summary import summarize_node
 from console.presentation.rows import StatusLevel
+from console.tui import create_recent_history
 from console.tui.commands import COMMANDS_BY_ID
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
 from console.tui.screens.dashboard.card import draw_card
+from console.tui.screens.dashboard.header import draw_recent_past, list_header_notes
 from console.tui.screens.dashboard.layout import (
     FIXED_LINES,
     FRAME_HEIGHT,
+    MIN_WIDTH_FOR_HOSTS_BESIDE_HISTORY,
     TIERS,
     compute_panel_heights,
     compute_tier_heights,
@@ -32,10 +38,11 @@ from console.tui.screens.dashboard.panels import (
     measure_grid_height,
 )
 from console.tui.screens.dashboard.running import draw_activity
+from console.tui.screens.dashboard.selection import draw_action_keys, draw_summary
 from console.tui.screens.dashboard.tables import TABLE_BUILDERS
-from console.tui.screens.dashboard.text import draw_events_panel, draw_header, draw_recent_incident
+from console.tui.screens.title import Header
 from console.tui.screens.verdict import draw_verdict
-from console.tui.view import View
+from console.tui.view import NodesView, get_navigator
 from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.panel import Panel, PanelContent
 from console.tui.widgets.styled_text import Cell, make_key_hint
@@ -43,12 +50,13 @@ from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
     from console.tui.runbook_driver import RunbookDriver
+    from console.tui.screens.dashboard.history import RecentHistory
 
 
 class DashboardParts:
     """Fills the dashboard from its feed."""
 
-    def __init__(self, screen: View[None], feed: SnapshotFeed) -> None:
+    def __init__(self, screen: NodesView, feed: SnapshotFeed, journal_folder: Path) -> None:
         self.driver: RunbookDriver | None = None
         """None as long as no runbook can have been started, and in a replay."""
         self.offers_errors = False
@@ -56,8 +64,16 @@ class DashboardParts:
         self.offers_step = False
         self._screen = screen
         self._feed = feed
+        self._journal_folder = journal_folder
+        self._history: RecentHistory | None = None
+        """None until the session is open: the first snapshot does not wait for the journal."""
         self._essential_widths: dict[str, int] = {}
         self._heights: dict[str, int] = {}
+
+    def make_header(self) -> Header:
+        return Header(
+            self._feed, view="dashboard", list_notes=lambda: list_header_notes(self._feed, self.driver), id="header"
+        )
 
     def make_widgets(self) -> tuple[Widget, ...]:
         return (
@@ -65,19 +81,19 @@ class DashboardParts:
             Container(*(Table(tier, mark_changes=True) for tier in TIERS), id="tiers"),
             TextBlock(id="findings", fixed=True),
             Panel(id="now"),
+            Container(Panel(id="selection"), Panel(id="trends"), id="middle"),
             Panel(id="grid"),
-            Panel(id="trends"),
-            Container(Table("node", mark_changes=True), Panel(id="events"), id="below"),
+            Container(Panel(id="events"), Table("node", mark_changes=True), id="below"),
         )
 
     @property
     def key_titles(self) -> dict[str, str]:
-        """Tips are only counted, beside the key that lists them."""
+        """Tips are only counted, beside the key that lists them. The rollback of a repair is not advertised."""
         tips = count_tips(self._feed.snapshot) if self._feed.snapshot else ""
-        return {"view.findings": f"findings ({tips})"} if tips else {}
-
-    def draw_header(self, width: int) -> Content:
-        return draw_header(self._feed, width, self.driver)
+        titles = {"view.findings": f"findings ({tips})"} if tips else {}
+        run = self._feed.run
+        is_repair = run is not None and run.plan.effect.returns_to_service
+        return titles | {"dashboard.wayback": ""} if is_repair or self.offers_errors else titles
 
     def draw_status(self, width: int) -> Content:
         return draw_verdict(self._feed, width, has_card=True)
@@ -88,6 +104,13 @@ class DashboardParts:
             self._screen.query_one(f"#{tier}", Table).show(data)
             self._essential_widths[tier] = data.min_width
 
+    def update_history(self, snapshot: Snapshot) -> None:
+        if self._history is None and (self._feed.connected or self._feed.is_replay):
+            folder = self._journal_folder
+            self._history = create_recent_history(self._screen, self._feed, folder, snapshot.cluster, self.arrange)
+        if self._history is not None:
+            self._history.update()
+
     def arrange(self) -> None:
         """Set the height of every part, and fill the panels."""
         screen = self._screen
@@ -96,41 +119,69 @@ class DashboardParts:
             return
         wide = screen.has_class("wide")
         width, height = screen.size
-        widths = compute_tier_widths(width, self._essential_widths) if wide else {}
-        screen.query_one("#tiers").set_class(bool(widths), "side-by-side")
-        tiers = {}
-        for tier in TIERS:
-            table = screen.query_one(f"#{tier}", Table)
-            table.styles.width = f"{widths.get(tier, 1)}fr"
-            tiers[tier] = table.full_height
-        spares = {"app": len(snapshot.spare_servers), "replica_set": len(snapshot.spare_members)}
-        heights = compute_tier_heights(height, tiers, spares, side_by_side=bool(widths))
-        room = max(0, height - FIXED_LINES - heights["tiers"] - (screen.query_one(KeyBar).line_count - 1))
+        heights = self._arrange_tiers(snapshot)
+        guide_lines = screen.query_one(KeyBar).line_count - 1
+        room = max(0, height - FIXED_LINES - heights["tiers"] - guide_lines)
         card = present_card(feed.newest_snapshot or snapshot)  # like the verdict, it does not pause
         self.offers_errors = card is not None and card.title.severity is not StatusLevel.OFF and not feed.is_replay
         self.offers_step = card is not None and card.can_open_step and not feed.is_replay
         card_lines = draw_card(card, width, room, self._list_card_keys(card, snapshot)) if card else []
         inner_width = width - FRAME_HEIGHT if wide else width
-        has_events = len(feed.events) > 0 and (wide or card is None)
         lines = {
             "findings": len(card_lines),
             "now": len(draw_activity(feed, self.driver, inner_width)[1]),
             "grid": measure_grid_height(snapshot, inner_width),
-            "trends": len(feed.chart_samples),
-            "below": screen.query_one("#node", Table).full_height if wide and snapshot.nodes else int(has_events),
+            "node": screen.query_one("#node", Table).full_height if snapshot.nodes else 0,
         }
-        heights |= compute_panel_heights(room, lines, wide=wide)
-        heights["node"] = heights["below"] if wide else 0
-        heights["events"] = heights["below"] if has_events else 0
+        is_beside = width >= MIN_WIDTH_FOR_HOSTS_BESIDE_HISTORY
+        screen.query_one("#below").set_class(is_beside, "side-by-side")
+        heights |= compute_panel_heights(room, lines, wide=wide, is_beside=is_beside, taken=guide_lines)
         for name, part_height in heights.items() - self._heights.items():
             part = screen.query_one(f"#{name}")
             part.display = part_height > 0
             part.styles.height = part_height
         self._heights = heights
-        history_key = self._get_key("view.timeline")
-        screen.query_one("#incident", TextBlock).show(lambda _: draw_recent_incident(feed, width, history_key))
         screen.query_one("#findings", TextBlock).show(lambda _: card_lines)
         self._fill_panels(snapshot, heights)
+        self.show_selection()
+
+    def show_selection(self) -> None:
+        """Describe the selected row, and offer the main actions for it."""
+        feed = self._feed
+        snapshot = feed.snapshot
+        if snapshot is None or not self._heights.get("selection"):
+            return
+        panel = self._screen.query_one("#selection", Panel)
+        selected = self._screen.selected_node
+        if selected is None:
+            panel.set_content(lambda _: ("No row is selected", []))
+            return
+        tier, name = selected
+        height = self._heights["selection"] - self._border_height
+        last_change = self._history.describe_last_change(name) if self._history else ""
+        pauses = list_measured_pauses(snapshot, feed.tracker.incidents) if feed.tracker else []
+        summary = summarize_node(snapshot, tier, name, last_change, pauses)
+        can_change = feed.connected and not feed.session.read_only
+        keymap = get_keymap(self._screen.app)
+        panel.set_content(
+            lambda width: (summary.title, draw_summary(summary, width, height)),
+            draw_keys=(lambda width: draw_action_keys(snapshot, name, keymap, width)) if can_change else None,
+        )
+
+    def open_main_action(self, action: str) -> None:
+        """Open its plan for the selected row, or say why there is none."""
+        snapshot = self._feed.snapshot
+        if snapshot is None or not self._feed.connected:
+            return
+        _, name = self._screen.selected_node or ("", "")
+        marked = self._screen.marked_names
+        choice = choose_main_action(snapshot, action, marked[0] if marked else name)
+        if choice.problem:
+            self._screen.notify(choice.problem, markup=False)
+        elif len(marked) > 1 and action in ("drain", "resize"):
+            get_navigator(self._screen.app).open_plans(choice.action, marked)
+        else:
+            get_navigator(self._screen.app).open_plan(choice.action, choice.target)
 
     @property
     def card_code(self) -> str:
@@ -138,6 +189,25 @@ class DashboardParts:
         snapshot = self._feed.newest_snapshot or self._feed.snapshot
         causes = list_causes(snapshot) if snapshot else []
         return causes[0].code if causes else ""
+
+    @property
+    def _border_height(self) -> int:
+        """The lines of a panel's frame, or of its heading."""
+        return FRAME_HEIGHT if self._screen.has_class("wide") else 1
+
+    def _arrange_tiers(self, snapshot: Snapshot) -> dict[str, int]:
+        """Set their widths, and return their heights."""
+        screen = self._screen
+        width, height = screen.size
+        widths = compute_tier_widths(width, self._essential_widths) if screen.has_class("wide") else {}
+        screen.query_one("#tiers").set_class(bool(widths), "side-by-side")
+        lines = {}
+        for tier in TIERS:
+            table = screen.query_one(f"#{tier}", Table)
+            table.styles.width = f"{widths.get(tier, 1)}fr"
+            lines[tier] = table.full_height
+        spares = {"app": len(snapshot.spare_servers), "replica_set": len(snapshot.spare_members)}
+        return compute_tier_heights(height, lines, spares, side_by_side=bool(widths))
 
     def _list_card_keys(self, card: Card, snapshot: Snapshot) -> list[Cell]:
         related = f", {pluralize(card.consequence_count, 'consequence')}" if card.consequence_count else ""
@@ -156,23 +226,30 @@ class DashboardParts:
     def _fill_panels(self, snapshot: Snapshot, heights: Mapping[str, int]) -> None:
         screen = self._screen
         feed = self._feed
+        history = self._history
         wide = screen.has_class("wide")
-        border = FRAME_HEIGHT if wide else 1
+        inner = {name: height - self._border_height for name, height in heights.items()}
 
         def draw_charts(width: int) -> PanelContent:
-            title, lines = draw_trends(feed, width, heights["trends"] - (border if wide else 0))
+            title, lines = draw_trends(feed, width, inner["trends"] if wide else heights["trends"])
             return title if wide else "", lines
 
-        cache_keys = {
-            "trends": (make_chart_key(feed), wide, heights["trends"]),
-            "events": (tuple(islice(feed.events, heights["events"])), wide, heights["events"]),
+        def draw_history(width: int) -> PanelContent:
+            return "HISTORY", history.draw(width, inner["events"]) if history else []
+
+        def draw_grid(width: int) -> PanelContent:
+            return SERVER_GRID_TITLE, draw_server_grid(snapshot, width, inner["grid"])
+
+        history_key = history and history.revision, snapshot.at if feed.is_replay else snapshot.at.date()
+        parts = {
+            "now": (lambda width: draw_activity(feed, self.driver, width), None),
+            "trends": (draw_charts, (make_chart_key(feed), wide, heights["trends"])),
+            "grid": (draw_grid, None),
+            "events": (draw_history, (history_key, wide, heights["events"])),
         }
-        parts: dict[str, Callable[[int], PanelContent]] = {
-            "grid": lambda width: (SERVER_GRID_TITLE, draw_server_grid(snapshot, width, heights["grid"] - border)),
-            "trends": draw_charts,
-            "now": lambda width: draw_activity(feed, self.driver, width),
-            "events": lambda width: draw_events_panel(feed.events, width, heights["events"] - border, ""),
-        }
-        for name, draw in parts.items():
+        for name, (draw, cache_key) in parts.items():
             if heights[name]:
-                screen.query_one(f"#{name}", Panel).set_content(draw, cache_keys.get(name))
+                screen.query_one(f"#{name}", Panel).set_content(draw, cache_key)
+        last_change = history.describe_last_change() if history and not heights["events"] else ""
+        key = self._get_key("view.timeline")
+        screen.query_one("#incident", TextBlock).show(lambda width: draw_recent_past(feed, width, key, last_change))

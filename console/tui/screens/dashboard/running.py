@@ -1,4 +1,4 @@
-"""The panel with what is running now, and what can follow the last change."""
+"""The panel NOW, which exists only while something runs or is unfinished."""
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -12,8 +12,6 @@ from console.tui.widgets import styles
 from console.tui.widgets.chart import draw_bar
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph, draw_warning, format_duration
-from console.tui.widgets.symbols import CELL_BY_OUTCOME
-from console.values.outcome import Outcome
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
@@ -25,24 +23,16 @@ DRAIN_RATE_WINDOW_S = 60.0
 
 
 def _draw_current_run(feed: SnapshotFeed, driver: "RunbookDriver | None", width: int) -> list[Content]:
-    """The runbook, the change of this console or of another one, or the result of the last change."""
+    """The runbook, and the changes of this console and of others."""
     lines = []
-    has_runbook = driver is not None and driver.is_active
-    if driver and has_runbook:
+    if driver and driver.is_active:
         stage = f": {driver.task.label}" if driver.task else ""
         lines.append(draw_paragraph(Cell(" ► runbook  ", styles.CHANGING), f"{driver.title}{stage} (r)", width))
     run = feed.current_run
-    last = feed.run
     if run is not None and run.outcome is None and not run.is_in_background:
         lines += _draw_progress(feed, run, width)
     elif lease := feed.foreign_lease:
         lines.append(draw_paragraph(Cell(f" ► {lease.owner}  ", styles.CHANGING), lease.says, width))
-    elif last is not None and last.outcome and not has_runbook:
-        result = CELL_BY_OUTCOME[last.outcome]
-        cells = [Cell(f" {result.text}  ", result.style), Cell(last.plan.title)]
-        if last.outcome is Outcome.DONE and (reversal := feed.last_change_reversal):
-            cells += [Cell("   b ", styles.KEY_HINT), Cell(f"rolls back: {reversal.action} {reversal.target}")]
-        lines.append(draw_line(*cells))
     for waiting in feed.background_runs:
         lines += _draw_progress(feed, waiting, width)
     for work in feed.foreign_background_runs:
@@ -93,7 +83,8 @@ def estimate_drain_time_s(samples: Sequence[Sample], server: str) -> float | Non
 
 
 def draw_activity(feed: SnapshotFeed, driver: "RunbookDriver | None", width: int) -> PanelContent:
-    """What is running and by whom, the result of the last change, and unfinished work; no lines if there is none."""
+    """What is running and by whom, and unfinished work; no lines if there is none."""
     lines = _draw_current_run(feed, driver, width)
+    title = feed.now_title if lines else "UNFINISHED"
     lines += [draw_warning(notice.text, width) for notice in feed.interrupted_notices]
-    return feed.now_title, [row for text in lines for row in text.split("\n")]  # the panel's height is their number
+    return title, [row for text in lines for row in text.split("\n")]  # the panel's height is their number

@@ -1,4 +1,4 @@
-"""The dashboard: the three tiers, the card in trouble, then charts, hosts and history.
+"""The dashboard: the three tiers, the card in trouble, then the selected node, charts, history and hosts.
 
 The first frame appears before the first snapshot, so the parts for a snapshot are loaded later.
 """
@@ -6,6 +6,7 @@ The first frame appears before the first snapshot, so the parts for a snapshot a
 from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from textual.app import ComposeResult
@@ -44,10 +45,11 @@ class Dashboard(NodesView):
     AUTO_FOCUS = "#app"
     key_scope = "dashboard"
 
-    def __init__(self, feed: SnapshotFeed, cluster: str, state: LastState | None = None) -> None:
+    def __init__(self, feed: SnapshotFeed, cluster: str, journal_folder: Path, state: LastState | None = None) -> None:
         super().__init__()
         self._feed = feed
         self._cluster = cluster
+        self._journal_folder = journal_folder
         self._last_state = state
         self._is_built = False
         self._waited_s = 0.0
@@ -69,7 +71,7 @@ class Dashboard(NodesView):
 
     @cached_property
     def _parts(self) -> "DashboardParts":
-        return create_dashboard_parts(self, self._feed)
+        return create_dashboard_parts(self, self._feed, self._journal_folder)
 
     def follow_runbook(self, driver: "RunbookDriver") -> None:
         """Show the runbook of this driver from now on."""
@@ -98,11 +100,23 @@ class Dashboard(NodesView):
         """Before the first snapshot allow only help and quit; `progress` and `reverse` need a run."""
         if not self._is_built:
             return action in ("help", "request_quit")
+        if action == "open_main_action":
+            return not self._feed.is_replay
         if action == "show_progress":
             return self._feed.run is not None
         if action == "reverse_last_change":
             return self._feed.last_change_reversal is not None
         return super().check_action(action, parameters)
+
+    def on_table_cursor_moved(self) -> None:
+        self._parts.show_selection()
+
+    def on_descendant_focus(self) -> None:
+        if self._is_built:
+            self._parts.show_selection()
+
+    def action_open_main_action(self, action: str) -> None:
+        self._parts.open_main_action(action)
 
     def action_open_next_step(self) -> None:
         get_navigator(self.app).open_next_step()
@@ -131,13 +145,14 @@ class Dashboard(NodesView):
             if not self._is_built:
                 await self._mount_parts()
             self._parts.fill_tables(snapshot)
-            redraw_text_blocks(self, "header", "standing")
+            self._parts.update_history(snapshot)
+            redraw_text_blocks(self, "standing")
+            self._arrange()
             has_shell = self.check_action("open_shell", ())
             key_state = self._feed.run, self._feed.last_change_reversal, self.key_titles, has_shell
             if key_state != self._key_state or self._feed.is_replay:
                 self._key_state = key_state
                 self.query_one(KeyBar).redraw()
-            self._arrange()
         lease_run = snapshot.lease.run if snapshot.lease else ""
         shared = (
             [work.summary for work in self._feed.session.team.list_unfinished_runs()] if self._feed.connected else []
@@ -159,7 +174,8 @@ class Dashboard(NodesView):
 
     async def _mount_parts(self) -> None:
         self._wait_timer.stop()
-        await self.query_one("#before").remove()
+        await self.remove_children("#header, #before")
+        await self.mount(self._parts.make_header(), before=0)
         await self.mount(*self._parts.make_widgets(), Prompt(), before=self.query_one(KeyBar))
         self._is_built = True
         self.query_one("#app").focus()
@@ -177,10 +193,9 @@ class Dashboard(NodesView):
         if self._is_built:
             self._parts.arrange()
 
-    def _draw_header(self, width: int) -> list[Content]:
-        if self._feed.snapshot is None:
-            return [draw_line(Cell(" Watchkeeper  ", styles.KEY_HINT), Cell(self._cluster, "bold"))]
-        return [self._parts.draw_header(width)]
+    def _draw_header(self, _: int) -> list[Content]:
+        """Until the first snapshot, which brings the header of all screens."""
+        return [draw_line(Cell(" Watchkeeper  ", styles.KEY_HINT), Cell(self._cluster, "bold"))]
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:

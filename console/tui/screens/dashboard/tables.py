@@ -11,10 +11,12 @@ from console.cluster.snapshot import Balancer, Health, Node, ReplicaSet, Snapsho
 from console.presentation.rows import Status
 from console.presentation.tiers import (
     NO_VALUE,
+    USAGE_WARNING_SHARE,
     Phrase,
     TableValue,
     TierTable,
     Usage,
+    find_common_backends,
     is_stale,
     present_balancers,
     present_hosts,
@@ -32,9 +34,12 @@ MIN_SERVERS_FOR_GRID = 200
 MAX_ROWS_BELOW_ONE_LINE = 8
 """The title of a longer table needs a line of its own, for the number of rows that are not visible."""
 MAX_NAME_WIDTH = 28
+BACKENDS_TITLE = "backends"
+MAX_BACKENDS_WIDTH = 20
 BAR_WIDTH = 6
 USAGE_METER_WIDTH = BAR_WIDTH + 6
 """The width of a bar with its percentage."""
+MEMORY_LIMIT_COLUMN = Column("memory", 8, 8, align_right=True, priority=6)
 COLUMN_BY_TITLE = {
     column.title: column
     for column in (
@@ -51,6 +56,8 @@ COLUMN_BY_TITLE = {
         Column("traffic", USAGE_METER_WIDTH, align_right=True, priority=2),
         Column("state", 12, 12),
         Column("lag", 6, 6, align_right=True, priority=8),
+        Column("vote", 7, 7, priority=8),
+        Column("version", 7, 7, priority=2),
         Column("oplog", 6, 6, align_right=True, priority=4),
         Column("host", 9),
         Column("roles", 9, 9, priority=8),
@@ -69,12 +76,29 @@ def make_server_table(snapshot: Snapshot) -> TableData:
     serving = sum(len(group) for group in groups if group[0].is_serving)
     summary = format_ratio(serving, len(servers), "serving", any(group[0].health is Health.UNKNOWN for group in groups))
     data = _make_table(present_servers(snapshot), "SERVERS", summary, 14, "no application servers configured")
+    data = _name_backends(data, snapshot)
     index_by_name = {name: index for index, name in enumerate(list_row_keys(data.rows))}
     # The cells of servers in the same state differ only in numbers.
     unusual = [group for group in groups if data.rows[index_by_name[group[0].name]].has_abnormal_state]
     unusual += [snapshot.spare_servers, [server for server in servers if is_stale(server)]]
     unusual_keys = frozenset(server.name for group in unusual for server in group) | find_unusual_weights(snapshot)
     return replace(data, hide_normal_rows=len(servers) >= MIN_SERVERS_FOR_GRID, abnormal_row_keys=unusual_keys)
+
+
+def _name_backends(data: TableData, snapshot: Snapshot) -> TableData:
+    """Backends that all servers share are named in the frame, so their column is needed only without one."""
+    common = find_common_backends(snapshot) if snapshot.managed_balancers else ""
+    names = {name for balancer in snapshot.balancers for name in balancer.backend_names}
+    names.update(entry.backend for group in group_by_state(snapshot.app_servers) for entry in group[0].entries)
+    width = min(MAX_BACKENDS_WIDTH, max(len(BACKENDS_TITLE), cell_len(common or ", ".join(names))))
+    backends = Column(BACKENDS_TITLE, width, width, priority=7 if common or not names else 9)
+    return replace(_replace_columns(data, backends), frame_note=common and f"in {common}")
+
+
+def _replace_columns(data: TableData, *columns: Column) -> TableData:
+    """The table with these columns in the place of those that have their titles."""
+    by_title = {column.title: column for column in columns}
+    return replace(data, columns=tuple(by_title.get(column.title, column) for column in data.columns))
 
 
 def make_balancer_table(snapshot: Snapshot) -> TableData:
@@ -85,7 +109,9 @@ def make_balancer_table(snapshot: Snapshot) -> TableData:
 def make_member_table(snapshot: Snapshot) -> TableData:
     title = f"REPLICA SET {snapshot.replica_set.name}".strip()
     empty_text = "no replica set configured" if snapshot.has_been_read else "loading…"
-    return _make_table(present_members(snapshot), title, _summarize_votes(snapshot.replica_set), 10, empty_text)
+    data = _make_table(present_members(snapshot), title, _summarize_votes(snapshot.replica_set), 10, empty_text)
+    tree_width = cell_len(data.rows[0].cells[1].text) if snapshot.replica_set.members else 1
+    return _replace_columns(data, Column("", tree_width, tree_width), MEMORY_LIMIT_COLUMN)
 
 
 def make_node_table(snapshot: Snapshot) -> TableData:
@@ -149,7 +175,7 @@ def format_usage_meter(used: float | None, total: float | None, is_limit: bool =
     text = f"{percent:3.0f} % {draw_bar(percent / 100, BAR_WIDTH)}"
     if is_limit and percent > 95:
         return Cell(text, styles.DOWN)
-    return Cell(text, styles.WARNING if is_limit and percent > 85 else styles.MUTED)
+    return Cell(text, styles.WARNING if is_limit and percent > 100 * USAGE_WARNING_SHARE else styles.MUTED)
 
 
 def format_ratio(good: int, total: int, label: str, some_unknown: bool) -> Cell:

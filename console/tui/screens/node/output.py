@@ -13,7 +13,7 @@ from console.inspection import raw
 from console.inspection.raw import RawOutput
 from console.system.error import OperatorError
 from console.tui.feed import SnapshotFeed
-from console.tui.screens.title import draw_title
+from console.tui.screens.title import Header
 from console.tui.screens.verdict import AutoRefreshLine, VerdictLine
 from console.tui.view import View
 from console.tui.widgets import styles
@@ -40,7 +40,7 @@ class OutputScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Title, status line, text and keys."""
-        yield AutoRefreshLine(self._feed, lambda width: draw_title(self._heading, self._feed, width), "title")
+        yield Header(self._feed, lambda: self._heading)
         yield VerdictLine(self._feed)
         yield AutoRefreshLine(self._feed, self._draw_status, "standing")
         yield TextBlock(self._draw_problem, id="problem")

@@ -12,7 +12,7 @@ from console.change.journal import JournalError, RunState, read_recent_changes
 from console.cluster.history.series import METRICS_BY_TIER, NODE_LABEL_BY_TIER, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.cluster.verdict.next_step import list_row_findings
-from console.presentation.nodes import present_node
+from console.presentation.nodes import present_node, present_size
 from console.presentation.rows import Row, Section
 from console.presentation.states import present_finding
 from console.tui.chart_history import format_span
@@ -59,7 +59,7 @@ class DetailScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Charts are on the right of a wide screen, and between facts and events on a narrow one."""
         yield from compose_header(self._feed, f"{self._node_name}, {NODE_LABEL_BY_TIER[self._tier]}")
-        with VerticalScroll(id="page"), Container(id="sides"):
+        with VerticalScroll(id="page", classes="framed"), Container(id="sides"):
             with Container(id="side"):
                 yield TextBlock(self._draw_facts, id="facts")
                 yield TextBlock(self._draw_charts, id="charts-between")
@@ -130,6 +130,8 @@ class DetailScreen(View[None]):
         findings = [present_finding(finding) for finding in list_row_findings(snapshot, self._tier, self._node_name)]
         gone = Section("Facts", [Row("", f"{self._node_name} is no longer in the cluster")])
         sections = [Section("Findings", findings), *(present_node(snapshot, self._tier, self._node_name) or [gone])]
+        if self._tier != "node" and (node := snapshot.find_node(self._node_name)):
+            sections.append(present_size(node))
         return [text for part in sections if part.rows for text in (*draw_sections([part], width), Content(""))]
 
     def _draw_charts(self, width: int) -> list[Content]:

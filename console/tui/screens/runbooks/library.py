@@ -52,7 +52,7 @@ class RunbooksScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Approvals, unfinished runs, runbooks, and the description of the selected row."""
-        yield from compose_header(self._feed, "Runbooks")
+        yield from compose_header(self._feed, view="runbooks")
         yield TextBlock(self._draw_unfinished, id="left")
         yield Table(id="approvals").add_class("framed")
         yield Table(id="shelf").add_class("framed")

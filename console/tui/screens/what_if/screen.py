@@ -67,7 +67,7 @@ class WhatIfScreen(NodesView):
         self._is_outdated = asyncio.Event()
 
     def compose(self) -> ComposeResult:
-        yield from compose_header(self._feed, "What if")
+        yield from compose_header(self._feed, view="topology")
         yield from (self._places, self._losses, self._details)
         yield from self.compose_footer()
 

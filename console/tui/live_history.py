@@ -1,0 +1,87 @@
+"""The history of an open console: its incidents and events, its journal, and the changes of colleagues."""
+
+import asyncio
+from collections.abc import Callable
+from pathlib import Path
+
+from console.change.journal import JournalError
+from console.change.journal.history import JournalHistory
+from console.change.sharing.work import list_shared_changes
+from console.cluster.incidents.incident import Incident
+from console.cluster.incidents.timeline import build_timeline
+from console.presentation.history import HistoryEntry, build_history
+from console.tui.feed import SnapshotFeed
+from console.tui.widgets import styles
+from console.tui.widgets.styled_text import Cell
+from console.tui.widgets.symbols import format_outcome
+
+
+class LiveHistory:
+    """Builds the entries again only when one of their sources has changed, and then calls `on_change`."""
+
+    def __init__(
+        self, feed: SnapshotFeed, folder: Path, cluster: str, on_change: Callable[[], None], *, is_recent: bool = False
+    ) -> None:
+        """`is_recent`: only the newest records of the journal are read, however long it is."""
+        self.has_journal = not feed.is_replay or feed.require_archive().state_dir is not None
+        """False for a saved period: the journal of this machine does not belong to it."""
+        self.timeline: tuple[Incident, ...] = ()
+        self.entries: list[HistoryEntry] = []
+        self._feed = feed
+        self._journal = JournalHistory(folder, cluster, is_recent=is_recent)
+        self._on_change = on_change
+        self._error = None if self.has_journal else ""
+        """None before the first read."""
+        self._is_reading = False
+        self._sources: object = None
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the journal could not be read."""
+        return bool(self._error)
+
+    @property
+    def problem(self) -> str:
+        """Why changes may be missing; empty if none are."""
+        return "reading the journal…" if self._error is None else self._error
+
+    async def read_journal(self) -> None:
+        """Add its new records, also those of other processes."""
+        if self._is_reading or not self.has_journal:
+            return
+        self._is_reading = True
+        try:
+            await asyncio.to_thread(
+                self._journal.read_new, self._feed.session.journal if self._feed.connected else None
+            )
+            self._error = ""
+        except JournalError as error:
+            self._error = str(error)
+        finally:
+            self._is_reading = False
+        self.merge_sources()
+
+    def merge_sources(self) -> None:
+        """Follow what is in memory."""
+        feed = self._feed
+        shared = list_shared_changes(feed.session.team.list_runs_of_others()) if feed.connected else []
+        changes = (*self._journal.changes, *shared) if self.has_journal else None
+        incidents = feed.tracker.incidents if feed.tracker else ()
+        events = feed.tracker.events if feed.tracker else reversed(feed.events.changes)
+        sources = incidents, (*events, *(feed.recorded_actions or self._journal.entries)), changes, self.problem
+        if sources != self._sources:
+            self._sources = sources
+            self.timeline = build_timeline(*sources[:2])
+            self.entries = build_history(self.timeline, changes)
+            self._on_change()
+
+
+def mark_entry(entry: HistoryEntry) -> tuple[Cell, Cell]:
+    """The symbol of an entry and its result, which has a colour only if something went wrong."""
+    mark = Cell("·", styles.INACTIVE)
+    if entry.change:
+        mark = format_outcome(entry.change.outcome)
+    elif entry.failure and not entry.parent:
+        mark = Cell("■", styles.DOWN if entry.failure.is_open else styles.WARNING)
+    result = Cell(entry.result, styles.MUTED if mark.style in (styles.UP, styles.INACTIVE) else mark.style)
+    return Cell(mark.text[0], mark.style), result
