@@ -24,7 +24,7 @@ from console.cluster.repair.order import add_repairs
 from console.cluster.routing.downtime import list_downtime_holds
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.activity import Activity, read_effect
 from console.cluster.snapshot.evidence import HostFact
 from console.cluster.snapshot.machines import list_neighbours
 from console.cluster.snapshot.questions import ExtraReads
@@ -327,7 +327,12 @@ class Monitor:
             if change.outcome != Outcome.REFUSED:
                 text = f"{change.operator} ran {change.action_and_target}"
                 yield HostFact(
-                    kind=ClueKind.CHANGE.value, source="journal", text=text, nodes=(change.target,), at=change.at
+                    kind=ClueKind.CHANGE.value,
+                    source="journal",
+                    text=text,
+                    nodes=(change.target,),
+                    at=change.at,
+                    is_return=read_effect(change.effect).returns_to_service,
                 )
 
     def _add_repairs(self, snapshot: Snapshot) -> Snapshot:

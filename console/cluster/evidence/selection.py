@@ -55,7 +55,7 @@ def select_evidence(
         logged = [quote for quote in logged if set(quote.nodes).isdisjoint(scope.below)]  # they may be side effects
     first_error_at = next((quote.first_at for quote in logged if not quote.is_doubtful), None)
     asked = {node: reports[node] for node in (*scope.affected, *scope.below)}
-    runs = [replace(run, nodes=()) for run in runs if all(may_affect(target, scope, snapshot) for target in run.nodes)]
+    runs = [replace(run, nodes=()) for run in runs if _may_have_caused(run, scope, snapshot)]
     changes = list_changes(fault, reports, runs, fault.noticed_at if fault.is_time_known else first_error_at)
     evidence = Evidence(
         finding=finding.key,
@@ -75,6 +75,13 @@ def select_evidence(
         is_one_operation_slow=max((report.slow_operation_count for report in asked.values()), default=0) == 1,
     )
     return add_named_service(evidence, snapshot, reports, resolved or {})
+
+
+def _may_have_caused(run: HostFact, scope: Scope, snapshot: Snapshot) -> bool:
+    """The return of a node of another tier is a repair. It does not explain a fault that healthy peers do not have."""
+    if run.is_return and scope.peers and set(run.nodes).isdisjoint((*scope.affected, *scope.peers)):
+        return False
+    return all(may_affect(target, scope, snapshot) for target in run.nodes)
 
 
 def _can_be_cause(fact: HostFact, snapshot: Snapshot) -> bool:

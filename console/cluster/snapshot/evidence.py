@@ -45,6 +45,8 @@ class HostFact(Immutable, kw_only=True):
     """Of a process that has ended."""
     unit_to_stop: str = ""
     """It has a port that these nodes need."""
+    is_return: bool = False
+    """An operator has returned these nodes to service."""
 
 
 class UnreadSource(Immutable, kw_only=True):

@@ -162,6 +162,14 @@ def test_a_killed_member_has_neither_its_consequences_nor_an_unrelated_change() 
     assert [piece.text for piece in (*evidence.quotes, *evidence.changes)] == ["ann ran restart db3"]
 
 
+@pytest.mark.parametrize(("node", "is_named"), [("db1", False), ("app2", True)])
+def test_the_return_of_a_member_does_not_explain_the_fault_of_one_server(node: str, is_named: bool) -> None:
+    situation = Situation(faults.FAULTS["server-down"]())
+    at = situation.get_time(-5)
+    situation.runs = [HostFact(kind="change", source="journal", text="start", nodes=(node,), at=at, is_return=True)]
+    assert bool(situation.select().changes) is is_named
+
+
 def test_warnings_that_multiply_on_the_last_member_are_not_quoted_for_the_killed_ones() -> None:
     situation = Situation(faults.FAULTS["majority-lost"]())
     members = situation.snapshot.replica_set.members
