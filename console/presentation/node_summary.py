@@ -167,12 +167,13 @@ def _format_weights(entries: Sequence[PoolMember]) -> str:
     return f"weight {'/'.join(dict.fromkeys(str(entry.weight) for entry in entries))}"
 
 
-def _list_share(snapshot: Snapshot, entries: Sequence[PoolMember]) -> Iterator[Usage]:
+def _list_share(snapshot: Snapshot, entries: Sequence[PoolMember]) -> Iterator[TableValue]:
     """The share of these entries in the requests of their backends; nothing if none were counted."""
     backends = group_by_backend(snapshot)
     known = [entry for entry in entries if entry.known]
     peers = (peer for entry in known for _, peer in backends.get((entry.balancer, entry.backend), ()))
     if total := sum(peer.requests_s or 0.0 for peer in peers):
+        yield Phrase(" share", StatusLevel.QUIET)
         yield Usage(sum(entry.requests_s or 0.0 for entry in known), total, is_limit=False)
 
 

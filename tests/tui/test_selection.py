@@ -34,7 +34,7 @@ async def test_backends_votes_and_the_last_change_need_no_key(size: tuple[int, i
     async with drive(console_on(StillSession(snapshot, journal())), size) as pilot:
         await pilot.until(lambda: 'ada: maint app3 ("disk")' in read_screen(pilot))
         assert "app, web" in read_screen(pilot)
-        assert "backend app lb1 ready lb2 ready weight 100 33 %" in read_screen(pilot)
+        assert "backend app lb1 ready lb2 ready weight 100 share 33 %" in read_screen(pilot)
         assert ["no vote" in row for row in pilot.read_rows("replica_set")] == [False, False, True]
         for hint in ("X drain", "m resize", "s step down", "+ add secondary"):
             assert hint in read_screen(pilot)

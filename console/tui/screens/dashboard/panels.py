@@ -34,7 +34,7 @@ CHART_MARKER_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "l
 """The kinds of events that are marked below the graphs: changes by operators, and new Primaries."""
 HEALTHY_REDRAWS_PER_SPAN = 45
 """How often the trends of a healthy cluster change, every 20 s for 15 minutes: the bytes count on a slow line."""
-MAX_GRAPH_HEIGHT = 5
+MAX_GRAPH_HEIGHT = 7
 GRAPH_LABEL_WIDTH = 22
 NO_DOMAIN_LABEL = "no domain"
 SERVER_GRID_TITLE = "SERVERS BY FAILURE DOMAIN"
@@ -64,8 +64,10 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
     if room < len(moving):
         return title, [_draw_sparklines(curves, now_s, width)] if height > 0 else []
     has_axis = room > len(moving) > 0
-    graph_height = min(MAX_GRAPH_HEIGHT, (room - has_axis) // max(1, len(moving)))
-    lines = [line for curve in moving for line in _draw_graph(curve, now_s, width, graph_height)]
+    graph_height, taller_count = divmod(room - has_axis, max(1, len(moving)))
+    lines = []
+    for index, curve in enumerate(moving):
+        lines += _draw_graph(curve, now_s, width, min(MAX_GRAPH_HEIGHT, graph_height + (index < taller_count)))
     if has_axis:
         indent = GRAPH_LABEL_WIDTH - AXIS_LABEL_WIDTH - 1
         lines.append(draw_line(" " * indent, *draw_axis(feed, span_s, width - indent - 1)))

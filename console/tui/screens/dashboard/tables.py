@@ -56,7 +56,7 @@ COLUMN_BY_TITLE = {
         Column("traffic", USAGE_METER_WIDTH, align_right=True, priority=2),
         Column("state", 12, 12),
         Column("lag", 6, 6, align_right=True, priority=8),
-        Column("vote", 7, 7, priority=8),
+        Column("vote", 7, 7, align_right=True, priority=8),
         Column("version", 7, 7, priority=2),
         Column("oplog", 6, 6, align_right=True, priority=4),
         Column("host", 9),
