@@ -31,6 +31,8 @@ SERVER_CERTIFICATE = {"packages": "/etc/apache2/ssl/server.pem", "docker": f"{CO
 RESTART_PHP = {"packages": "systemctl restart php8.4-fpm", "docker": "docker restart passwork_php passwork_nginx"}
 """PHP can get the address of the stopped cron container, and nginx resolves its name only at the start."""
 RESTART_WEB_SERVER = {"packages": "systemctl restart apache2", "docker": "docker restart passwork_nginx"}
+MAX_ADDED_DOWNTIME_S = 15.0
+"""How much longer than the operator's own work the downtime of an update may last."""
 SCHEMA_CHECK = """\
 $schema = 1 + count($database->executeQuery('app.migrations', new Query([]))->toArray());
 if ($schema !== %d && !str_contains($_SERVER['REQUEST_URI'], 'health-check')) {
@@ -100,13 +102,15 @@ def test_no_old_server_answers_after_the_migration(site: SmallSite) -> None:
     with site.make_clients() as clients:
         output = follow_runbook(site, "update-with-downtime", work)
     gap_s = max(later - earlier for earlier, later in pairwise(clients.successes_at_s))
-    print(f"downtime {gap_s:.1f} s, of which {gap_s - sum(work_times_s):.1f} s are not the operator's work")
+    added_s = gap_s - sum(work_times_s)
+    print(f"downtime {gap_s:.1f} s, of which {added_s:.1f} s are not the operator's work")
     print(f"{clients.request_count} requests, {len(clients.acknowledged_writes)} acknowledged writes")
     assert [failure for failure in clients.failures if ": 503 " not in failure] == []
     assert clients.acknowledged_writes
     assert clients.count_lost_writes() == 0
     assert len(re.findall(r"Type (?!yes)\S+ to confirm", output)) == 1
     site.wait_until_healthy()
+    assert added_s <= MAX_ADDED_DOWNTIME_S
 
 
 @pytest.mark.parametrize("variant", ["packages"])
