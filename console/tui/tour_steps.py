@@ -1,8 +1,9 @@
-"""The goals of the tour: the four main actions and a failover, in an order that leaves the lab as it was."""
+"""The goals of the tour: the four main actions, two faults and a runbook. Each change and fault is reversed again."""
 
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
+from console.cluster.readiness.results import START_CODE
 from console.cluster.snapshot import Admin, Snapshot
 from console.values.immutable import Immutable
 
@@ -10,49 +11,108 @@ if TYPE_CHECKING:
     from console.change.values.action import ReverseAction
     from console.change.values.plan import Plan
 
-LAST_INSTRUCTION = "The end: the lab is restored. Try a, r, o, or :fail app2, then l"
-REPORT_INSTRUCTIONS = {
-    "timeline": "The incident is selected. For its report, press Enter.",
-    "report": "The report has cause, impact and sequence. To continue, press Esc.",
-}
+LAST_INSTRUCTION = "The end. Try the other actions and runbooks, or :fail app2"
+ROLLBACK_KEY_ID = "dashboard.wayback"
+RUNBOOK = "server-drill"
 
 
-class TourStep(Immutable):
-    """One goal, and the command that reaches it. With its instruction, it fits on a line of 80 columns."""
+class TourStep(Immutable, kw_only=True):
+    """One goal, and how it is reached. With its instruction, it fits on a line of 80 columns."""
 
     goal: str
-    command: str
-    is_done: Callable[[Snapshot], bool]
+    command: str = ""
+    """As it would be typed in the finder."""
+    key_id: str = ""
+    """The command whose key does the same on the dashboard."""
+    row: str = ""
+    """The node that must be selected for that key."""
+    value_by_field: Mapping[str, str] = {}
+    is_done: Callable[[Snapshot], bool] = lambda _: True
     screen: str = "dashboard"
     """The user must have seen this screen."""
-    instruction_by_screen: Mapping[str, str] = {}
+    result: str = ""
+    """What that screen shows."""
 
     def is_reached_by(self, change: "Plan | ReverseAction") -> bool:
-        action, _, arguments = self.command.partition(" ")
-        return change.action == action and (arguments.startswith("--") or arguments.split()[0] == change.target)
-
-    def describe(self, snapshot: Snapshot, rollback: "ReverseAction | None") -> str:
-        if snapshot.replica_set.primary is None:
-            return "Watch the election, and what clients get meanwhile."
-        if rollback and self.is_reached_by(rollback):
-            return f"{self.goal}: to roll back, press b."
-        return f"{self.goal}: type :{self.command} and press Enter." if self.command else f"{self.goal}: press e."
+        return self.command.split()[:2] == [change.action, change.target]
 
 
-def list_tour_steps(primary: str) -> tuple[TourStep, ...]:
+def list_tour_steps(before: Snapshot) -> tuple[TourStep, ...]:
+    """The targets of a step are those of the snapshot at its beginning, because the Primary changes on the way."""
+    primary = _name_primary(before)
+    stopped = next((member.name for member in before.replica_set.members if not member.up), primary)
+
+    def has_other_primary(now: Snapshot) -> bool:
+        return _name_primary(now) not in ("", primary)
+
+    def has_other_memory(now: Snapshot) -> bool:
+        return _get_memory_bytes(now) not in (None, _get_memory_bytes(before))
+
     return (
-        TourStep("Drain a server", "drain app2", lambda now: _has_state(now, Admin.DRAIN)),
-        TourStep("Return app2", "ready app2", lambda now: _has_state(now, Admin.READY)),
-        TourStep("Scale up", "resize app3 --workers 16", lambda now: _count_workers(now) == 16),
-        TourStep("Scale down", "resize app3 --workers 8", lambda now: _count_workers(now) == 8),
-        TourStep("Add a member", "add-secondary db4", lambda now: _is_member(now, "db4")),
-        TourStep("Remove db4 again", "remove-member db4", lambda now: not _is_member(now, "db4")),
         TourStep(
-            "Cause a failover", f"kill {primary}", lambda now: not _is_up(now, primary) and bool(_name_primary(now))
+            goal="Drain a server",
+            command="drain app2",
+            key_id="dashboard.drain",
+            row="app2",
+            is_done=lambda now: _has_state(now, Admin.DRAIN),
         ),
-        TourStep("Repair the old Primary", f"start {primary}", lambda now: _is_up(now, primary)),
-        TourStep("See what happened", "", lambda _: True, "report", REPORT_INSTRUCTIONS),
-        TourStep("Hand back", f"step-down --to {primary}", lambda now: _name_primary(now) == primary),
+        TourStep(
+            goal="Return the server",
+            command="ready app2",
+            key_id="dashboard.drain",
+            row="app2",
+            is_done=lambda now: _has_state(now, Admin.READY),
+        ),
+        TourStep(
+            goal="Give a server more memory",
+            command="resize app3",
+            key_id="dashboard.resize",
+            row="app3",
+            value_by_field={"memory": "2GiB"},
+            is_done=has_other_memory,
+        ),
+        TourStep(
+            goal="Roll that back", command="resize app3 --memory 1GiB", key_id=ROLLBACK_KEY_ID, is_done=has_other_memory
+        ),
+        TourStep(
+            goal="Add a secondary", command="add-secondary db4", key_id="dashboard.add-secondary", is_done=_has_db4
+        ),
+        TourStep(
+            goal="Remove db4 again",
+            command="remove-member db4",
+            key_id=ROLLBACK_KEY_ID,
+            is_done=lambda now: not _has_db4(now),
+        ),
+        TourStep(
+            goal="Step down the Primary",
+            command=f"step-down {primary}",
+            key_id="dashboard.step-down",
+            is_done=has_other_primary,
+        ),
+        TourStep(goal="Cause a failover", command=f"kill {primary}", is_done=has_other_primary),
+        TourStep(
+            goal=f"Repair {stopped}, as the card proposes",
+            command=f"start {stopped}",
+            key_id="dashboard.step",
+            is_done=lambda now: all(member.up for member in now.replica_set.members),
+        ),
+        TourStep(
+            goal="See what happened",
+            key_id="view.timeline",
+            screen="timeline",
+            result="The failover, and who changed what.",
+        ),
+        TourStep(goal="Put a mistake into a file", command="fail lb2", is_done=_has_bad_file),
+        TourStep(
+            goal="See what a reboot would do",
+            key_id="view.topology",
+            screen="topology",
+            result="lb2 serves, but would not start again.",
+        ),
+        TourStep(goal="Correct the file", command="heal lb2", is_done=lambda now: not _has_bad_file(now)),
+        TourStep(
+            goal="Follow a runbook", command=f"runbook {RUNBOOK}", value_by_field={"server": "app3"}, screen="guided"
+        ),
     )
 
 
@@ -60,16 +120,16 @@ def _has_state(snapshot: Snapshot, admin: Admin) -> bool:
     return (server := snapshot.find_app_server("app2")) is not None and set(server.admin_states) == {admin}
 
 
-def _count_workers(snapshot: Snapshot) -> int | None:
-    return node.size.workers if (node := snapshot.find_node("app3")) and node.size else None
+def _get_memory_bytes(snapshot: Snapshot) -> int | None:
+    return node.size.memory_bytes if (node := snapshot.find_node("app3")) and node.size else None
 
 
-def _is_member(snapshot: Snapshot, name: str) -> bool:
-    return (member := snapshot.find_member(name)) is not None and member.configured
+def _has_db4(snapshot: Snapshot) -> bool:
+    return (member := snapshot.find_member("db4")) is not None and member.configured
 
 
-def _is_up(snapshot: Snapshot, name: str) -> bool:
-    return (member := snapshot.find_member(name)) is not None and member.up
+def _has_bad_file(snapshot: Snapshot) -> bool:
+    return any(finding.key == (START_CODE, "lb2") for finding in snapshot.findings)
 
 
 def _name_primary(snapshot: Snapshot) -> str:

@@ -22,7 +22,7 @@ from tests.tui.driver import drive, make_console
 
 pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(600)]
 
-KEY_NAMES = {"Enter": "enter", "Esc": "escape", "Ctrl+R": "ctrl+r"}
+KEY_NAMES = {"Enter": "enter", "Esc": "escape", "Tab": "tab"}
 NODES = ("lb1", "lb2", "app1", "app2", "app3", "db1", "db2", "db3")
 
 
@@ -33,6 +33,10 @@ def read_instruction(lines: list[str]) -> str:
 def list_named_keys(lines: list[str]) -> list[str]:
     """The keys that the instruction on this screen asks for; none if it only asks to watch."""
     instruction = read_instruction(lines)
+    if match := re.search(r"select (\w+) with the arrow keys", instruction):
+        rows = [number for number, line in enumerate(lines) if re.match(rf".{{0,3}}{match[1]} ", line)]
+        cursor = next(number for number, line in enumerate(lines) if "▌" in line)
+        return ["down" if rows[0] > cursor else "up"] * abs(rows[0] - cursor)
     text = match[1] if (match := re.search(r"[Tt]ype (.*) and press", instruction)) else ""
     if text == "the name that is shown":
         text = re.findall(r"confirm .*type (\S+)", "\n".join(lines))[0]
@@ -42,7 +46,7 @@ def list_named_keys(lines: list[str]) -> list[str]:
 def summarize(snapshot: Snapshot) -> object:
     return (
         {server.name: (server.is_serving, [e.weight for e in server.entries]) for server in snapshot.app_servers},
-        {member.name: (member.state, member.votes) for member in snapshot.replica_set.members},
+        {member.name: (member.up, member.votes) for member in snapshot.replica_set.members},
         {node.name: node.size for node in snapshot.nodes if node.name in NODES},
         [finding.message for finding in snapshot.findings],
     )
@@ -55,7 +59,7 @@ def state_dir(short_dir: Path) -> Iterator[Path]:
     labs.down("lab", short_dir / "tour")
 
 
-async def test_the_tour_passes_through_the_main_actions_and_leaves_the_lab_as_it_was(state_dir: Path) -> None:
+async def test_the_tour_passes_through_the_main_actions_and_reverses_its_changes(state_dir: Path) -> None:
     file = ClusterFile.read(labs.status("lab", state_dir).cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     app = make_console("lab", lambda _: Session.open(file, state_dir, record=True), state_dir)
     app.tour = Tour({verb: partial(apply_fault, verb, "lab", state_dir) for verb in FAULTS})
@@ -74,18 +78,18 @@ async def test_the_tour_passes_through_the_main_actions_and_leaves_the_lab_as_it
             text = "\n".join(pilot.lines)
             if screen is app.dashboard:
                 assert [node for node in NODES if not re.search(rf"^.{{0,6}}{node} ", text, re.MULTILINE)] == [], text
-            elif getattr(screen, "key_scope", "") == "report":
+            elif getattr(screen, "key_scope", "") in ("timeline", "topology"):
                 reports.append(text)
             if keys := list_named_keys(pilot.lines):
                 await pilot.press(*keys)
-            if keys and keys != ["ctrl+r"]:
                 await pilot.until(lambda s=screen, i=instruction: (app.screen, read_instruction(pilot.lines)) != (s, i))
 
         after = await wait_until(partial(session.refresh, *NODES), 30, holds=lambda now: summarize(now) == before)
         assert summarize(after) == before
         assert session.journal is not None
         runs = [run for run in reversed(list_past_changes(session.journal.read_records())) if run.has_begun]
-    actions = "drain ready resize resize add-secondary remove-member start step-down"
+    actions = "drain ready resize resize add-secondary remove-member step-down start stop start"
     assert [(run.action, run.outcome) for run in runs] == [(action, "done") for action in actions.split()]
-    assert "db1" in reports[0]
+    assert "took over" in reports[0]
+    assert "would fail: configuration" in reports[-1]
     assert labs.read_traffic_report("lab", state_dir)["lost"] == 0

@@ -93,6 +93,10 @@ class RunbookPreviewScreen(Form[None]):
         self.start_requested = False
         """The run was requested: a second Enter may already be queued."""
 
+    @property
+    def runbook_name(self) -> str:
+        return self._runbook.name
+
     def compose(self) -> ComposeResult:
         yield from compose_header(self._feed, self._runbook.table.title, self._resumed.id if self._resumed else "")
         yield self._runbook_layout
