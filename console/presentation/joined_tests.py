@@ -121,4 +121,4 @@ def _make_answer(row: ReadinessRow, test: ReadinessTest) -> Answer:
 
 
 def _name_subjects(answer: Answer, subjects: Sequence[str]) -> Answer:
-    return answer._replace(text=f"{abbreviate_names(subjects)}, {answer.text}")
+    return answer._replace(text=f"{abbreviate_names(subjects)}: {answer.text}")

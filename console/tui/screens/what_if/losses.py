@@ -102,7 +102,7 @@ def _draw_answers(answers: Iterable[Answer], width: int) -> list[Content]:
     lines: list[Content] = []
     for level, text, advice in answers:
         symbol = SYMBOL_BY_STATUS_LEVEL[level]
-        style = styles.MUTED if level is StatusLevel.OK else ""
+        style = styles.MUTED if level in (StatusLevel.OK, StatusLevel.QUIET) else ""
         lines += draw_paragraph(Cell(f" {symbol.text} ", symbol.style), text, width, style).split("\n")
         if advice:
             label = "   " if level is StatusLevel.OFF else "   next: "
