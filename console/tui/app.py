@@ -458,7 +458,8 @@ class Console(FailSafeApp):
 
     def _advance_tour(self) -> None:
         if self.tour is not None and self.tour.advance(self.screen, self.live_feed):
-            self.redraw_key_bar()
+            for bar in (bar for screen in self.screen_stack for bar in screen.query(KeyBar)):  # also below a dialog
+                bar.redraw()
 
     def _tick(self) -> None:
         if self.live_feed.charts.is_outdated:

@@ -8,6 +8,7 @@ from textual.widgets import Button, Input
 from console.tui.commands import COMMANDS_BY_ID
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
+from console.tui.screens.file_update import FileUpdateDialog
 from console.tui.tour_steps import ROLLBACK_KEY_ID, RUNBOOK, TourStep
 from console.tui.view import get_navigator
 from console.values.outcome import Outcome
@@ -23,6 +24,8 @@ KEY_NAMES = {"esc": "Esc", "enter": "Enter", "tab": "Tab"}
 
 def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
     """Empty off the path. Esc is named only on a screen that shows the result of this step."""
+    if isinstance(screen, FileUpdateDialog) and feed.run and step.is_reached_by(feed.run.plan):
+        return f"To keep {feed.run.plan.target} as a spare, press {_name_key(screen, 'question.back')}."
     match getattr(screen, "key_scope", ""):
         case "dashboard":
             return _guide_on_dashboard(step, screen, feed)
