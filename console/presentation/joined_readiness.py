@@ -63,7 +63,10 @@ def join_equal_rows(readiness: Readiness) -> list[JoinedRow]:
             own_keys = (key_by_node[node] for node in row.prediction.nodes if node in key_by_node)
             key = next((key for key in own_keys if summarize_failure(groups[key][0]) == failure), failure)
             groups.setdefault(key, []).append(row)
-    joined = (JoinedRow(rows, summarize_failure(rows[0]), summarize_reboot(rows[0])) for rows in groups.values())
+    joined = (
+        JoinedRow(rows, summarize_failure(rows[0], has_date=False), summarize_reboot(rows[0]))
+        for rows in groups.values()
+    )
     return sorted(joined, key=_rank)
 
 

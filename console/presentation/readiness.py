@@ -45,7 +45,7 @@ def describe_counts(readiness: Readiness) -> str:
     return ", ".join(f"{counts[result]} {result}" for result in LEVEL_BY_RESULT)
 
 
-def summarize_failure(row: ReadinessRow) -> Status:
+def summarize_failure(row: ReadinessRow, *, has_date: bool = True) -> Status:
     """What clients would get; of several pauses, the longest. It is green only if all tests of the row were made."""
     takeover, *others = row.failure_tests
     longest = max(row.pauses, key=lambda pause: pause.duration_s, default=None)
@@ -55,7 +55,7 @@ def summarize_failure(row: ReadinessRow) -> Status:
     if failed := [test for test in others if test.result is Result.FAILED]:
         return Status(f"no outage; {pluralize(len(failed), 'test')} failed", StatusLevel.WARNING)
     is_tested = all(test.result is not Result.NOT_CHECKED for test in others)
-    text = _describe_pause(longest) if longest else _describe_effect(row)
+    text = _describe_pause(longest, has_date=has_date) if longest else _describe_effect(row)
     return Status(text, StatusLevel.OK if is_tested else StatusLevel.UNKNOWN)
 
 
@@ -200,9 +200,11 @@ def _describe_effect(row: ReadinessRow) -> str:
     return next(filter(None, effects), "service continues")
 
 
-def _describe_pause(pause: Pause) -> str:
-    source = f"measured {format_date(pause.measured_at)}" if pause.measured_at else "expected"
-    return f"{_describe_length(pause)} ({source})"
+def _describe_pause(pause: Pause, *, has_date: bool = True) -> str:
+    if pause.measured_at is None:
+        return f"{_describe_length(pause)} (expected)"
+    date = f" {format_date(pause.measured_at)}" if has_date else ""
+    return f"{_describe_length(pause)} (measured{date})"
 
 
 def _describe_length(pause: Pause) -> str:

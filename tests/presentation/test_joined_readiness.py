@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from console.cluster.readiness.report import assess_readiness
+from console.cluster.readiness.report import Pause, assess_readiness
 from console.cluster.snapshot import Snapshot
 from console.presentation.joined_readiness import join_equal_rows, summarize_joined_rows
 from console.presentation.readiness import summarize_failure, summarize_reboot
@@ -32,6 +32,12 @@ def test_a_failure_domain_joins_its_machine_unless_its_loss_is_worse() -> None:
 def test_a_failed_reboot_comes_first_and_without_its_failure_domain() -> None:
     snapshot = with_reports(with_access(with_address(calm())), app3={"configuration": BAD_FILE})
     assert list_rows(snapshot)[0] == ("app3", "service continues", "would fail: configuration")
+
+
+def test_a_measured_pause_has_no_date_in_its_row() -> None:
+    snapshot = with_access(with_address(calm()))
+    rows = join_equal_rows(assess_readiness(snapshot, [Pause("writes", 10.9, True, snapshot.at)]))
+    assert [row.failure.label for row in rows if "db1" in row.names] == ["writes pause 11 s (measured)"]
 
 
 def test_many_equal_servers_are_one_row() -> None:

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot.inspection import Verification
 from console.cluster.verdict.topology import list_failure_domains
 from console.presentation.places import summarize_domains
 from console.tui.screens.node.actions import ActionMenu
@@ -101,6 +102,16 @@ async def test_a_fault_is_first_with_its_fix_and_its_node_has_actions() -> None:
         assert pilot.app.screen.clipboard_text == "correct the file"
         await pilot.press("a")
         assert isinstance(pilot.app.screen, ActionMenu)
+
+
+async def test_a_long_quote_does_not_hide_the_fix(tmp_path: Path) -> None:
+    error = Verification(False, f"parsing /etc/haproxy/haproxy.cfg: {'unknown keyword ' * 30}", "correct the file")
+    snapshot = with_reports(calm(), lb2={"configuration": error})
+    async with drive(console_on(StillSession(snapshot), tmp_path), (80, 24)) as pilot:
+        await pilot.press("w")
+        screen = "\n".join(pilot.lines)
+        assert "configuration: parsing haproxy.cfg: unknown keyword" in screen
+        assert "next: correct the file" in screen
 
 
 async def test_the_parts_keep_their_places_during_a_fault(tmp_path: Path) -> None:

@@ -1,5 +1,6 @@
 """The table WHAT IF, and the tests of its selected row."""
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import ClassVar
 
@@ -22,16 +23,17 @@ from console.presentation.rows import StatusLevel
 from console.tui.commands import make_bindings
 from console.tui.screens.what_if.assessment import Assessment
 from console.tui.widgets import styles
-from console.tui.widgets.styled_text import Cell, draw_paragraph
+from console.tui.widgets.styled_text import Cell, cut_lines, draw_paragraph
 from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL, format_status
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 MARGINS_WIDTH = 6
 """The frame, the cursor, the gaps between the columns and the scroll bar."""
-MIN_NAMES_WIDTH = 10
+MIN_NAMES_WIDTH = 11
 MAX_NAMES_WIDTH = 48
 MIN_FAILURE_WIDTH = 30
+FOLDERS_PATTERN = re.compile(r"(?<![\w:/])/[\w./-]+/")
 
 
 class LossesTable(Table):
@@ -65,11 +67,11 @@ class LossesTable(Table):
 def draw_tests(assessment: Assessment, joined: JoinedRow, width: int, height: int) -> list[Content]:
     """The tests that have passed are only counted, unless there is room for all of them."""
     answers = list_lab_answers(joined) if is_lab(assessment.snapshot.nodes) else list_main_answers(joined)
-    lines = _draw_answers([*answers, *list_domain_answers(joined, assessment.domains)][: height + 1], width)
-    passed = _draw_answers(list_passed_answers(joined)[: height + 1], width)
+    lines = _draw_answers([*answers, *list_domain_answers(joined, assessment.domains)][: height + 1], width, height)
+    passed = _draw_answers(list_passed_answers(joined)[: height + 1], width, height)
     if len(lines) + len(passed) <= height:
         return [*lines, *passed]
-    return [*lines, *_draw_answers(filter(None, [count_passed_tests(joined)]), width)]
+    return [*lines, *_draw_answers(filter(None, [count_passed_tests(joined)]), width, height)]
 
 
 def _make_key(joined: JoinedRow) -> str:
@@ -98,13 +100,20 @@ def _draw_cells(joined: JoinedRow, names_width: int) -> tuple[Cell, ...]:
     return Cell(joined.format_names(names_width)), format_status(joined.failure), format_status(joined.reboot)
 
 
-def _draw_answers(answers: Iterable[Answer], width: int) -> list[Content]:
-    lines: list[Content] = []
-    for level, text, advice in answers:
-        symbol = SYMBOL_BY_STATUS_LEVEL[level]
-        style = styles.MUTED if level in (StatusLevel.OK, StatusLevel.QUIET) else ""
-        lines += draw_paragraph(Cell(f" {symbol.text} ", symbol.style), text, width, style).split("\n")
-        if advice:
-            label = "   " if level is StatusLevel.OFF else "   next: "
-            lines += draw_paragraph(Cell(label, styles.MUTED), advice, width).split("\n")
-    return lines
+def _draw_answers(answers: Iterable[Answer], width: int, height: int) -> list[Content]:
+    return [line for answer in answers for line in _draw_answer(answer, width, height)]
+
+
+def _draw_answer(answer: Answer, width: int, height: int) -> list[Content]:
+    """A long quote loses its folders, and then its end, so that the advice stays visible."""
+    level, text, advice = answer
+    symbol = SYMBOL_BY_STATUS_LEVEL[level]
+    prefix = Cell(f" {symbol.text} ", symbol.style)
+    style = styles.MUTED if level in (StatusLevel.OK, StatusLevel.QUIET) else ""
+    label = Cell("   " if level is StatusLevel.OFF else "   next: ", styles.MUTED)
+    advice_lines = draw_paragraph(label, advice, width).split("\n") if advice else []
+    room = max(1, height - len(advice_lines))
+    lines = draw_paragraph(prefix, text, width, style).split("\n")
+    if len(lines) > room:
+        lines = draw_paragraph(prefix, FOLDERS_PATTERN.sub("", text), width - 2, style).split("\n")
+    return [*cut_lines(lines, room), *advice_lines]
