@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
 from console.cluster.history.samples import sum_known_values
 from console.cluster.replication.oplog import get_full_oplog_window_s
-from console.cluster.simulated_hosts import is_lab
 from console.cluster.routing.serving import find_unusual_weights, format_weight, group_by_state
+from console.cluster.simulated_hosts import is_lab
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
 from console.cluster.snapshot.machines import (
     MachineNodes,
@@ -344,10 +344,6 @@ def present_member_state(member: Member | SpareMember) -> Status:
     if isinstance(member, SpareMember):
         return _present_spare(member)
     return _present_old_data(member) or classify_member(member.state, member.health)
-
-
-def present_vote(member: Member) -> TableValue:
-    return str(member.votes) if member.voting else Phrase("none", StatusLevel.QUIET)
 
 
 def is_stale(node: ObservedNode) -> bool:

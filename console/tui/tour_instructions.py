@@ -30,7 +30,8 @@ def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) ->
         case "dashboard":
             return _guide_on_dashboard(step, screen, feed)
         case "finder":
-            is_on_path = step.command and step.command.startswith(screen.query_one(Input).value)
+            typed = "".join(field.value for field in screen.query(Input))  # it has none until it is composed
+            is_on_path = step.command and step.command.startswith(typed)
             return f"Type {step.command} and press Enter." if is_on_path and not step.key_id else ""
         case "plan":
             plan = getattr(screen, "plan", None)

@@ -46,8 +46,8 @@ async def test_a_step_stays_until_the_dashboard_shows_its_result() -> None:
     async with drive(app, (80, 24)) as pilot:
         await told(pilot, "TOUR 1/14  Drain a server: select app2")
         await pilot.press("down")
-        await told(pilot, "Drain a server: press x.")
-        await pilot.press("x")
+        await told(pilot, "Drain a server: press X.")
+        await pilot.press("X")
         await told(pilot, "Type a reason")
         await pilot.press("escape")
         await told(pilot, "TOUR 1/14  Drain a server")
@@ -59,12 +59,12 @@ async def test_a_step_stays_until_the_dashboard_shows_its_result() -> None:
         session.end(Outcome.DONE, "done")
         await told(pilot, "TOUR 1/14  This is what clients got. To continue, press Esc")
         await pilot.press("escape")
-        await told(pilot, "TOUR 2/14  Return the server: press x.")
+        await told(pilot, "TOUR 2/14  Return the server: press X.")
         await pilot.pause(5 * TOUR_CHECK_INTERVAL_S)
         assert "TOUR 2/14" in pilot.read("keys")
 
 
-@pytest.mark.parametrize("keys", ["/", "a", "a enter", "f", "enter", "x", "s", "2", "r", "r enter", ": d b"])
+@pytest.mark.parametrize("keys", ["/", "a", "a enter", "f", "enter", "X", "s", "2", "r", "r enter", ": d b"])
 async def test_it_is_silent_off_its_path(keys: str) -> None:
     """app1 is selected, so its drain is the user's own plan."""
     app, _ = touring(calm(), {})
@@ -78,7 +78,7 @@ async def test_it_is_silent_off_its_path(keys: str) -> None:
 async def test_it_is_silent_during_a_change_of_the_user() -> None:
     app, session = touring(calm(), {})
     async with drive(app, (80, 24)) as pilot:
-        await pilot.press("x")
+        await pilot.press("X")
         await pilot.confirm()
         await pilot.run()
         await pilot.pause(2 * TOUR_CHECK_INTERVAL_S)

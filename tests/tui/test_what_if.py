@@ -97,7 +97,7 @@ async def test_a_fault_is_first_with_its_fix_and_its_node_has_actions() -> None:
     async with opened(StillSession(snapshot)) as pilot:
         await pilot.press("w")
         assert read_words(pilot, "losses")[0] == "▌lb2 ● service continues ▲ would fail: configuration"
-        fault, fix, *_ = pilot.read("selection").splitlines()
+        _title, fault, fix, *_ = pilot.read("selection").splitlines()
         assert ("No Private Key" in fault, fix.strip()) == (True, "next: correct the file")
         assert pilot.app.screen.clipboard_text == "correct the file"
         await pilot.press("a")
