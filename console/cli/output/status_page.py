@@ -49,8 +49,8 @@ from console.presentation.tiers import (
     present_servers,
 )
 
-NUMBER_COLUMNS = ("req/s", "err", "ms", "check", "sess", "wgt", "lag", "RAM", "oplog")
-OPTIONAL_COLUMNS = ("sess", "oplog", "domain", "version", "RAM", "backends", "check", "ms", "req/s", "err")
+NUMBER_COLUMNS = ("req/s", "err", "ms", "check", "sess", "wgt", "lag", "memory", "oplog")
+OPTIONAL_COLUMNS = ("sess", "oplog", "domain", "version", "memory", "backends", "check", "ms", "req/s", "err")
 """In the order in which a narrow terminal leaves them out."""
 UNLIMITED_WIDTH = 1_000_000
 
