@@ -30,7 +30,7 @@ async def verify_configuration(shell: Shell, settings: Settings, pid: int | None
     if not files:
         raise Refused("set `config` to the path of haproxy.cfg")
     argv = make_check_argv(settings.checker, *files)
-    verdict, result = await run_configuration_test(commands, argv, HAPROXY_ERROR_PATTERN)
+    verdict, result = await run_configuration_test(commands, "HAProxy", argv, HAPROXY_ERROR_PATTERN)
     if verdict.is_passed is not False:
         return verdict
     if pid is None and not find_error(result, HAPROXY_ERROR_PATTERN):

@@ -72,7 +72,7 @@ async def run_test(commands: CommandRunner, argv: list[str]) -> api.Verification
     if result.status not in (0, *ERROR_STATUSES) or OWN_FAILURE_PATTERN.search(result.stderr):
         return api.Verification(None, f"{command} cannot be run: {describe_failure(result)}")
     if error := _find_error(result):
-        return api.Verification(False, f"rejected by {command}: {error}", "correct the file")
+        return api.Verification(False, f"rejected by {command}: {error}", "correct the file", program="keepalived")
     return api.Verification(True, f"accepted by {command}")
 
 

@@ -102,7 +102,7 @@ class Nginx:
 
     async def verify_configuration(self, node: str) -> api.Verification:
         argv = (*self._settings.program, "-t")
-        verdict, result = await run_configuration_test(self._commands, argv, NGINX_ERROR_PATTERN)
+        verdict, result = await run_configuration_test(self._commands, "nginx", argv, NGINX_ERROR_PATTERN)
         if verdict.is_passed is False and not find_error(result, NGINX_ERROR_PATTERN):
             return api.Verification(None, verdict.detail)  # such as `docker exec` while the container is stopped
         return verdict

@@ -169,7 +169,9 @@ class UnitConfigurationTest:
         rights = ""
         if not has_user or self.start.has_further_rights:
             rights = "root" if self.start.user == "root" else f"the rights of {self._unit}"
-        verdict = await judge_result(self._commands, self._argv, result, self._program.error_pattern, rights)
+        verdict = await judge_result(
+            self._commands, self._program.program.name, self._argv, result, self._program.error_pattern, rights
+        )
         if verdict.is_passed is None and not has_user:
             setting = "" if self._commands.uses_sudo else "set `sudo = true` in `service`, and "
             return replace(verdict, fix=setting + MISSING_RULE_FIX)

@@ -1,6 +1,5 @@
 """Findings on faults that wait for the next failure or reboot."""
 
-import re
 from collections.abc import Iterator
 
 from msgspec.structs import replace
@@ -13,19 +12,15 @@ from console.cluster.findings.finding import (
     register_diagnosis,
     sort_findings,
 )
-from console.cluster.findings.titles import MAX_TITLE_LENGTH
 from console.cluster.readiness.failures import list_used_nodes
-from console.cluster.readiness.reboots import list_reboot_tests
+from console.cluster.readiness.reboots import list_reboot_tests, name_fault
 from console.cluster.readiness.results import AUTOSTART_CODE, MOUNT_CODE, START_CODE, TAKEOVER_CODE
 from console.cluster.readiness.takeovers import ACCESS_FIX, describe_cut_off_servers
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.machines import find_machine
 from console.cluster.snapshot.readiness import AcceptedRisk, RebootReport, split_faults
-from console.cluster.text import shorten_middle
 
 DOCS_SECTION_TITLE = "Readiness"
-DISPENSABLE_PATTERN = re.compile(r"/[\w./-]+/| \([^()]*\)")
-"""Folders, and remarks in parentheses."""
 
 
 def add_readiness(snapshot: Snapshot, reports: tuple[RebootReport, ...], risks: tuple[AcceptedRisk, ...]) -> Snapshot:
@@ -92,18 +87,11 @@ def detect_lost_mount(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _report(snapshot: Snapshot, code: str, claim: str, when: str = " after a reboot") -> Iterator[Finding]:
-    """One finding for all failed tests of a node with this code."""
+    """One finding for all failed tests of a node with this code. Its title has no quote, which would be cut."""
     for node in list_used_nodes(snapshot):
         if failed := [test for test in list_reboot_tests(snapshot, node.name) if test.code == code and test.is_fault]:
             details = "; ".join(dict.fromkeys(test.detail.removesuffix(".") for test in failed))
             fix = failed[0].fix and f" To do: {failed[0].fix}."
-            title = "" if code == AUTOSTART_CODE else _make_title(f"{node.name} {claim}: ", failed[0].detail)
+            title = "" if code == AUTOSTART_CODE else f"{node.name} {claim}: {name_fault(failed[0])}"
             faults = [fault for test in failed for fault in test.faults]
             yield make_warning(node.name, f"{node.name} {claim}{when}: {details}.{fix}", title=title, faults=faults)
-
-
-def _make_title(claim: str, error: str) -> str:
-    """Programs put the reason last: "rejected by nginx -t: unknown directive in /etc/nginx/a.conf:2"."""
-    room = MAX_TITLE_LENGTH - len(claim)
-    reason = error.rpartition(": ")[2].removesuffix(".")
-    return claim + shorten_middle(reason if len(reason) <= room else DISPENSABLE_PATTERN.sub("", reason), room)

@@ -27,6 +27,21 @@ NAME_AND_CODE_BY_FIELD = {
     "updates": (UPDATES_TEST, START_CODE),
 }
 """For the results in a `RebootReport`."""
+FAULT_KIND_BY_FIELD = {
+    "configuration": "configuration error",
+    "prerequisites": "a prerequisite is missing",
+    "certificate": "certificate error",
+    "failover_configuration": "configuration error",
+    "data_mount": "its data would not be mounted",
+    "mounts": "a mount or folder would be missing",
+    "updates": "its next kernel is unsuitable",
+}
+
+
+def name_fault(test: ReadinessTest) -> str:
+    """The program and the kind of fault, such as `nginx configuration error`; empty if the test has no such kind."""
+    kinds = (kind for field, kind in FAULT_KIND_BY_FIELD.items() if NAME_AND_CODE_BY_FIELD[field][0] == test.name)
+    return f"{test.program} {next(kinds, '')}".strip()
 
 
 def list_reboot_tests(snapshot: Snapshot, node: str) -> Iterator[ReadinessTest]:

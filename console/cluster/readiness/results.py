@@ -35,6 +35,8 @@ class ReadinessTest(Immutable, kw_only=True):
     result: Result
     detail: str
     fix: str
+    program: str
+    """As in its `Verification`."""
     age_s: float | None
     faults: tuple[str, ...]
     """As in its finding."""
@@ -71,6 +73,7 @@ def make_test(
         result=Result.ACCEPTED if risk else RESULT_BY_OUTCOME[found.is_passed],
         detail=found.detail,
         fix=found.fix,
+        program=found.program,
         age_s=age_s,
         faults=faults,
         accepted_risk=risk,

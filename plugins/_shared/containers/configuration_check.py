@@ -118,7 +118,7 @@ class ContainerTest(api.Immutable, kw_only=True):
         fix = INVALID_CONFIGURATION_FIX
         if file := next(filter(self._is_configuration, replaced), ""):
             fix += f"; if the new {api.clean(file)} corrects this, restart {self.container_name} by hand"
-        return api.Verification(False, f"rejected by {self.command}: {error}", fix)
+        return api.Verification(False, f"rejected by {self.command}: {error}", fix, program=self.program_name)
 
     def _may_cause(self, path: str, error: str) -> bool:
         """An error without a line can come from any configuration file. A link may give a file another folder."""

@@ -48,7 +48,7 @@ async def find_file_fault(
         return api.Verification(None, "the user of mongod is unknown, so its keys and folders were not tested")
     files = list(zip(paths.items(), lines, strict=True))
     if defects := [defect for (name, path), line in files for defect in _list_defects(name, path, line, account)]:
-        return api.Verification(False, "; ".join(defects), FIX)
+        return api.Verification(False, "; ".join(defects), FIX, program="mongod")
     if hidden := [path for (name, path), line in files if "denied" in line and name.endswith("file")]:
         return api.Verification(None, f"this user cannot see {api.join_names(hidden)}")
     return None

@@ -31,18 +31,23 @@ NGINX_PARSED_PATTERN = re.compile(r"syntax is ok$", re.MULTILINE)
 
 
 async def run_configuration_test(
-    commands: CommandRunner, argv: Sequence[str], error_pattern: re.Pattern[str]
+    commands: CommandRunner, program: str, argv: Sequence[str], error_pattern: re.Pattern[str]
 ) -> tuple[Verification, Completed]:
     """The verdict and the output; sudo is used only if it allows the command. Raises ReadError."""
     commands = commands.with_deadline(TIMEOUT_S)
     sudo = commands.uses_sudo and await commands.is_allowed_by_sudo(argv)
     result = await commands.run(argv, privileged=sudo)
     lacks_root = bool(result.status) and not sudo and (await commands.run(["id", "-u"])).stdout.strip() != "0"
-    return await judge_result(commands, argv, result, error_pattern, "root" if lacks_root else ""), result
+    return await judge_result(commands, program, argv, result, error_pattern, "root" if lacks_root else ""), result
 
 
 async def judge_result(
-    commands: CommandRunner, argv: Sequence[str], result: Completed, error_pattern: re.Pattern[str], missing_rights: str
+    commands: CommandRunner,
+    program: str,
+    argv: Sequence[str],
+    result: Completed,
+    error_pattern: re.Pattern[str],
+    missing_rights: str,
 ) -> Verification:
     """A test fails only with an error that the service would get too. Raises ReadError.
 
@@ -55,7 +60,7 @@ async def judge_result(
     if result.status not in ERROR_STATUSES or OWN_FAILURE_PATTERN.search(error):
         return Verification(None, f"{command} cannot be run: {error}")
     if not missing_rights or not await _may_depend_on_rights(commands, error):
-        return Verification(False, f"rejected by {command}: {error}", INVALID_CONFIGURATION_FIX)
+        return Verification(False, f"rejected by {command}: {error}", INVALID_CONFIGURATION_FIX, program=program)
     if NGINX_PARSED_PATTERN.search(result.stderr):  # then it opens its PID file and logs
         return Verification(True, f"syntax accepted by {command}")
     return Verification(None, f"{command} needs {missing_rights}: {error}")

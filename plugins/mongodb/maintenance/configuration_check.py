@@ -65,10 +65,11 @@ async def verify_configuration(
     except api.Refused:
         files = [NamedFile("config", FileKind.INPUT, path)] if path.startswith("/") else []
         if unit and not unit.may_change_any_file and (defects := list_file_defects(await reader.read(files), {})):
-            return api.Verification(False, defects[0], DEFECT_FIX)
+            return api.Verification(False, defects[0], DEFECT_FIX, program="mongod")
         raise
     if is_rejected(result):
-        return api.Verification(False, f"mongod rejects {subject}: {describe_error(result)}", INVALID_CONFIGURATION_FIX)
+        detail = f"mongod rejects {subject}: {describe_error(result)}"
+        return api.Verification(False, detail, INVALID_CONFIGURATION_FIX, program="mongod")
     written = parse_printed_settings(result.stdout)
     return await _NextStart(reader, subject, written, process, membership).verify(source.argv[0])
 
@@ -127,7 +128,7 @@ class _NextStart:
         return self._accept(files)
 
     def _refuse(self, defects: Sequence[str], fix: str = DEFECT_FIX) -> api.Verification:
-        return api.Verification(False, f"{self._subject}: {self._describe(defects)}", fix)
+        return api.Verification(False, f"{self._subject}: {self._describe(defects)}", fix, program="mongod")
 
     def _accept(self, files: Sequence[NamedFile]) -> api.Verification:
         """With a fix if something has changed that the console has not stored itself."""

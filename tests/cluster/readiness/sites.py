@@ -17,7 +17,9 @@ from tests.cluster.pictures import with_balancer
 
 ADDRESS = "10.0.0.9"
 ROUTER = VirtualRouter(name="web", addresses=(ADDRESS,), router_id=1, priority=100, check_weights=(0,))
-BAD_FILE = Verification(False, "rejected by `haproxy -c`: No Private Key found in front.pem", "correct the file")
+BAD_FILE = Verification(
+    False, "rejected by `haproxy -c`: No Private Key found in front.pem", "correct the file", program="HAProxy"
+)
 LOST_MOUNT = Verification(False, "/data is mounted now, but /etc/fstab does not mount it", "add it to /etc/fstab")
 
 

@@ -7,6 +7,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.findings.requirements import check_requirements
+from console.cluster.findings.titles import make_title
+from console.cluster.readiness.reboots import FAULT_KIND_BY_FIELD, NAME_AND_CODE_BY_FIELD
 from console.cluster.readiness.report import assess_readiness
 from console.cluster.readiness.results import Result
 from console.cluster.snapshot import Severity
@@ -27,10 +29,18 @@ FAULTS = {"lb2": {"configuration": BAD_FILE}, "db3": {"data_mount": LOST_MOUNT}}
 def test_a_failed_test_is_a_warning_that_changes_neither_verdict_nor_card() -> None:
     snapshot = with_reports(calm(), **FAULTS, app1={"mounts": Verification(None, "no answer")})
     assert [f.key for f in snapshot.findings] == [("mount-lost-at-boot", "db3"), ("next-start-fails", "lb2")]
-    assert snapshot.findings[1].title == "lb2 would not start: No Private Key found in front.pem"
+    assert snapshot.findings[1].title == "lb2 would not start: HAProxy configuration error"
     assert LOST_MOUNT.fix in snapshot.findings[0].message
     assert assess_cluster(snapshot).condition is Condition.HEALTHY
     assert present_card(with_reports(primary_lost(), **FAULTS)) == present_card(primary_lost())
+
+
+@pytest.mark.parametrize("field", sorted(NAME_AND_CODE_BY_FIELD.keys() - {"autostart"}))
+def test_the_title_names_the_kind_of_fault_and_the_message_has_the_whole_quote(field: str) -> None:
+    quote = "There are 1 missing '}'s or extra '{'s in the file that the service would read at its next start"
+    [finding] = with_reports(calm(), app3={field: Verification(False, quote)}).findings
+    assert make_title(finding).endswith(f": {FAULT_KIND_BY_FIELD[field]}")
+    assert quote in finding.message
 
 
 @pytest.mark.parametrize("boot_problem", ["", "mongod.service is not enabled"])
