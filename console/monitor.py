@@ -115,6 +115,7 @@ class Monitor:
         self._state_dir = state_dir
         self._accepted_faults = AcceptedFaults(state_dir, file.layout.cluster)
         self._probes_writes = False
+        self._kept_snapshot: Snapshot | None = None
         self._changes: ChangeTracker | None = None
         """None until the first `refresh`, whose results are no events."""
         self._listeners: list[Listener] = []
@@ -170,7 +171,17 @@ class Monitor:
     @property
     def snapshot(self) -> Snapshot:
         """The latest state, with the age of each value; does not wait."""
-        return self._add_local_state(self.poller.snapshot())
+        return self._kept_snapshot or self._add_local_state(self.poller.snapshot())
+
+    @contextmanager
+    def keep_snapshot(self) -> Iterator[None]:
+        """Within this block, which must not await, `snapshot` is made only once: all its readers see the same state."""
+        outer = self._kept_snapshot
+        self._kept_snapshot = self.snapshot
+        try:
+            yield
+        finally:
+            self._kept_snapshot = outer
 
     @property
     def activity(self) -> Activity | None:

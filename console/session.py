@@ -35,6 +35,7 @@ from console.change.planning.data_wait import FreshDataWaiter, PlanFactory
 from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
+from console.change.planning.slow_console import explain_slow_console
 from console.change.planning.stored_plan_update import adapt_stored_plan
 from console.change.repair.advisor import RepairAdvisor
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
@@ -317,7 +318,14 @@ class Session(Monitor):
     def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan:
         """What an action would do in the current state, without network access. Raises PlanError."""
         self.poller.record_planning(target, find_action(action).extra_reads)
-        return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
+        snapshot = self.snapshot
+        return explain_slow_console(snapshot, self.plan_on_snapshot(snapshot, action, target, parameters or {}))
+
+    def keep_reading_for(self, plan: Plan) -> None:
+        """Continue to read what a plan on screen depends on, as if it had just been made."""
+        self.poller.record_planning(plan.target, find_action(plan.action).extra_reads)
+        for question in list_questions(plan):
+            self.poller.inspector.request(question)
 
     async def wait_for_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
         """Like `make_plan`, but waits for data that is still being read, as the plan screen does."""

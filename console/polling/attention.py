@@ -8,7 +8,7 @@ from console.cluster.snapshot import Health, PoolMember, Snapshot
 from console.cluster.snapshot.questions import ExtraReads
 
 PLANNING_IDLE_AFTER_S = 5.0
-"""A plan on screen is made again with each new state; this long after the last time, it has been closed."""
+"""A plan on screen is reported with each snapshot; this long after the last time, it has been closed."""
 IDLE_AFTER_S = 60.0
 """After this time without a change or a key, less is read and drawn."""
 

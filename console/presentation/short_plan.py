@@ -1,6 +1,6 @@
 """The short form of a plan, for the screen, plain mode and the commands: decision, steps, then a count of the checks.
 
-It never leaves out a failed check, a warning, a step, or what cannot be rolled back.
+It never leaves out a step, what cannot be rolled back, or a failed check or warning whose cause it does not name.
 """
 
 from collections.abc import Iterable, Iterator
@@ -108,6 +108,8 @@ def _join_figures(figures: list[tuple[str, str]], width: int) -> list[Line]:
 
 def _present_problems(checks: Iterable[Check], width: int) -> Iterator[Line]:
     for check in checks:
+        if check.is_consequence:
+            continue
         level = SEVERITY_BY_CHECK_RESULT[check.result]
         yield from wrap(Span(f"{MARK_BY_LEVEL[level]} ", level), Span(_describe_problem(check)), width)
         if check.preparation:

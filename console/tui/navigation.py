@@ -103,9 +103,14 @@ class Navigator(ReplayNavigator):
         return views[name]()
 
     def open_plan(
-        self, action: str, target: str, values: Mapping[str, ParameterValue] | None = None, reason: str = ""
+        self,
+        action: str,
+        target: str,
+        values: Mapping[str, ParameterValue] | None = None,
+        reason: str = "",
+        notes: tuple[str, ...] = (),
     ) -> None:
-        """Show a plan, with a proposed reason; this changes nothing in the cluster."""
+        """Show a plan, with a proposed reason and further notes; this changes nothing in the cluster."""
         feed = self._app.feed
         with show_errors(self._app):
             if feed.session.is_new_host(action, target):
@@ -113,7 +118,8 @@ class Navigator(ReplayNavigator):
             elif action == "end-operation" and not values:
                 self._app.push_screen(OperationsScreen(feed, target))
             else:
-                self._app.push_screen(PlanScreen(feed, action, target, values or {}, reason), self.show_started_run)
+                screen = PlanScreen(feed, action, target, values or {}, reason, notes)
+                self._app.push_screen(screen, self.show_started_run)
 
     def _open_new_host_dialog(self, action: str, host: str, values: Mapping[str, ParameterValue]) -> None:
         """Ask for the host, then show its plan. Without a run, the host is forgotten again."""
@@ -284,7 +290,7 @@ class Navigator(ReplayNavigator):
     def action_reverse_last_change(self) -> None:
         """Show the plan of the action that reverses the last change."""
         if reversal := self._app.feed.last_change_reversal:
-            self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
+            self.open_plan(reversal.action, reversal.target, dict(reversal.parameters), notes=reversal.notes)
         elif self._app.check_connected():
             self._app.show_notice("There is no change of this console that a single action rolls back")
 

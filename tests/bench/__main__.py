@@ -13,6 +13,7 @@ from tests.bench.growth import measure_growth
 from tests.bench.idle import NAME, idle
 from tests.bench.line import bytes_of, echoes
 from tests.bench.logs import measure_logs
+from tests.bench.open_plan import measure_open_plans
 from tests.bench.start import starts
 from tests.bench.terminal import Terminal
 from tests.guard import guard_this_run
@@ -34,6 +35,8 @@ def main() -> None:
             lab.down(NAME, state_dir)
     for what, figure in size.rows(SIZE_RUNS):
         _row("size", what, figure)
+    for what, figure in measure_open_plans():
+        _row("open plan", what, figure)
     for what, figure in measure_growth():
         _row("growth", what, figure)
     for what, figure in measure_logs():

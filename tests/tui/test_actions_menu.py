@@ -127,7 +127,7 @@ async def test_down_and_up_move_between_fields() -> None:
         pilot.app.navigator.open_plan("resize", "db2")
         await pilot.pause()
         await pilot.press("up", "down", "down", "up", "4")
-        assert [field.value for field in pilot.app.screen.query(Input)][:2] == ["16GiB", "4"]
+        assert [field.value for field in pilot.app.screen.query(Input)][:2] == ["16 GiB", "4"]
 
 
 @pytest.mark.thorough

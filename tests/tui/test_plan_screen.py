@@ -84,7 +84,7 @@ async def test_a_tab_and_an_enter_that_come_at_once_are_a_paste_and_confirm_noth
         assert started(session) == []
         go = pilot.app.screen.query_one(ConfirmButton)
         await pilot.pause()
-        assert str(go.render()) == "Press Enter again: Drain app2"
+        assert str(go.render()) == "Press Enter again: Run"
         assert go.region.width == len(str(go.render())) + 2
         await pilot.press("enter")
         assert len(started(session)) == 1
@@ -95,7 +95,7 @@ async def test_the_button_asks_for_enter_only_while_it_has_the_focus() -> None:
     async with planned(StillSession(calm())) as pilot:
         because(pilot)
         await pilot.paste("enter", "enter", "shift+tab")
-        assert str(pilot.app.screen.query_one(ConfirmButton).render()) == "Drain app2"
+        assert str(pilot.app.screen.query_one(ConfirmButton).render()) == "Run"
 
 
 @pytest.mark.thorough

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from textual.widgets import Button, Input, OptionList
 
+from console.change.planning.planner import find_reversal
 from console.cluster.snapshot import ServiceState, Size, Snapshot
 from console.tui.screens.node.actions import find_unavailable_reason
 from console.tui.screens.plan.screen import PlanScreen
@@ -46,7 +47,7 @@ async def test_the_form_gets_the_current_values_if_they_are_read_after_it_was_op
         await pilot.pause()
         assert pilot.read("now-memory") == "16 GiB"
         fields = pilot.app.screen.query("#parameters Input").results(Input)
-        assert [field.value for field in fields if field.parent and field.parent.display] == ["8GiB", "8", "3.5GiB"]
+        assert [field.value for field in fields if field.parent and field.parent.display] == ["8GiB", "8", "3.5 GiB"]
 
 
 async def test_a_member_is_resized_from_its_row_by_typing_one_value() -> None:
@@ -65,7 +66,7 @@ async def test_a_member_is_resized_from_its_row_by_typing_one_value() -> None:
         assert "memory: expected an amount with its unit such as 512MiB or 8GiB, got '8'" in pilot.read("state")
         await pilot.press("G", "i", "B")
         await pilot.pause()
-        assert pilot.app.screen.query_one("#field-cache Input", Input).value == "3.5GiB"
+        assert pilot.app.screen.query_one("#field-cache Input", Input).value == "3.5 GiB"
         go = pilot.app.screen.query_one("#go", Button)
         assert "Resize db2 to 8 GiB" in pilot.read("title")
         pilot.app.screen.query_one("#field-confirm Input", Input).value = "db2"
@@ -86,7 +87,7 @@ async def test_a_typed_cache_does_not_follow_the_memory_and_an_empty_one_does() 
         assert "--memory=8GiB --cache=2GiB" in pilot.app.screen.clipboard_text
         await pilot.press("ctrl+u", "tab")
         await pilot.pause()
-        assert pilot.app.screen.query_one("#field-cache Input", Input).value == "3.5GiB"
+        assert pilot.app.screen.query_one("#field-cache Input", Input).value == "3.5 GiB"
         assert "--cache" not in pilot.app.screen.clipboard_text
 
 
@@ -156,6 +157,30 @@ async def test_an_odd_size_is_shown_rounded_and_is_no_change() -> None:
     size = Size(cpus=2.0, memory_bytes=25273536512, cache_bytes=GIB)
     async with opened(StillSession(with_node(calm(), "db2", size=size))) as pilot:
         pilot.app.navigator.open_plan("resize", "db2")
-        await pilot.until(lambda: "~23.54GiB" in "".join(pilot.lines))
+        await pilot.until(lambda: "~23.54 GiB" in "".join(pilot.lines))
         await pilot.pause()
         assert "Nothing to change yet" in pilot.words
+
+
+async def test_a_value_without_a_unit_shows_only_its_error_and_the_limits_stay_visible() -> None:
+    async with opened(StillSession(calm())) as pilot:
+        pilot.app.navigator.open_plan("resize", "db2")
+        await pilot.pause()
+        await pilot.press("8")
+        await pilot.see("expected an amount with its unit")
+        assert "NO CHANGE NEEDED" not in "".join(pilot.lines)
+        await pilot.press(*"GiB", "tab")
+        await pilot.see("Resize db2 to 8 GiB")
+        await pilot.see("6 GiB in use; maximum unknown")
+
+
+async def test_a_rollback_has_sizes_with_units_and_says_that_the_disk_stays(monkeypatch: pytest.MonkeyPatch) -> None:
+    session = StillSession(calm())
+    done = session.make_plan("resize", "db2", {"memory": "8GiB", "disk": "200GiB"})
+    monkeypatch.setattr(StillSession, "next_reversal", find_reversal(done, calm()))
+    session.picture = with_node(calm(), "db2", size=Size(cpus=8.0, memory_bytes=8 * GIB, cache_bytes=2 * GIB))
+    async with opened(session) as pilot:
+        await pilot.press("b")
+        await pilot.see("The disk stays at 200 GiB")
+        assert pilot.app.screen.query_one("#field-memory Input", Input).value == "16 GiB"
+        assert pilot.app.screen.plan.parameters["memory"] == 16 * GIB

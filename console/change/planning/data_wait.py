@@ -7,10 +7,12 @@ from typing import TypeVar
 from msgspec.structs import replace
 
 from console.change.actions.sizes.cache import needs_separate_cache_resize
+from console.change.actions.sizes.checks import MAX_SIZE_READING_AGE_S
 from console.change.planning.host_checks import list_host_inspections, list_questions
 from console.change.planning.registry import find_action
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, PlanError
+from console.change.values.proof import is_outdated
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
@@ -88,6 +90,8 @@ def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool
     # a drain is refused because lb1 was read 6 s ago, which the next read will change.
     if plan.impact.grade is SafetyGrade.SAFE and not plan.is_safe_with_warnings:
         return False
+    if not any(list_age_limits_passed(snapshot, plan.target)):
+        return False
     nodes = tuple(replace(n, size_reading_age_s=0.0) if n.name == plan.target else n for n in snapshot.nodes)
     renewed = replace(assume_fresh(snapshot), nodes=nodes)
     try:
@@ -95,6 +99,15 @@ def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool
     except PlanError:
         return False
     return not fresh.blocking_checks and _summarize(fresh) != _summarize(plan)
+
+
+def list_age_limits_passed(snapshot: Snapshot, target: str) -> list[bool]:
+    """For each observation whose age a plan for this target checks: whether it is too old."""
+    members = snapshot.replica_set.members
+    tiers = snapshot.app_servers, snapshot.spare_servers, snapshot.balancers, members, snapshot.spare_members
+    passed = [part.age_s is not None and not is_fresh(part.age_s) for tier in tiers for part in tier]
+    node = snapshot.find_node(target)
+    return [*passed, bool(node and node.size and is_outdated(node.size_reading_age_s, MAX_SIZE_READING_AGE_S))]
 
 
 def assume_fresh(snapshot: Snapshot) -> Snapshot:

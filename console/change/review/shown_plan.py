@@ -6,6 +6,7 @@ from typing import Protocol
 
 from console.change.planning.data_wait import FreshDataWaiter
 from console.change.review.difference import explain_difference
+from console.change.review.plan_inputs import PlanInputs
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.impact import SafetyGrade
@@ -34,15 +35,23 @@ class ShownPlan:
         self._make_plan = make_plan
         self._is_fixed = fixed_plan is not None
         self._data_wait = FreshDataWaiter(session.plan_on_snapshot, needs_new_answers=not self._is_fixed)
+        self._inputs = PlanInputs(session.snapshot)
         self.plan = fixed_plan or make_plan()
         """What the operator has read, and what is started."""
         self.latest = self.plan
-        self._planned_on = session.snapshot
-        self.is_waiting = self._data_wait.is_waiting(self.plan, session.snapshot)
+        self._planned_on = self._inputs.snapshot
+        self.is_waiting = self._data_wait.is_waiting(self.plan, self._inputs.snapshot)
         """There is no result to show yet."""
+        self._is_settled = not (self.is_waiting or self._is_fixed)
+        """`latest` is the result for `_inputs`. A wait for data also ends with time, so it is no such result."""
         self.error: PlanError | None = None
         """Why no plan can be made now."""
         self._read_s = time.monotonic()
+
+    @property
+    def snapshot(self) -> Snapshot:
+        """The state of the cluster when the plan was last made."""
+        return self._inputs.snapshot
 
     @property
     def error_text(self) -> str:
@@ -54,7 +63,7 @@ class ShownPlan:
         """Why the plan must be made and read again before it can be confirmed; empty if it is current."""
         if self.error:
             return "The cluster has changed: this plan is no longer possible."
-        if difference := explain_difference(self.plan, self.latest, self._planned_on, self._session.snapshot):
+        if difference := explain_difference(self.plan, self.latest, self._planned_on, self.snapshot):
             return difference
         is_expired = time.monotonic() - self._read_s > PLAN_EXPIRY_S
         return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if is_expired else ""
@@ -69,8 +78,9 @@ class ShownPlan:
         if plan := self._try_to_plan():
             self.plan = plan
             self.latest = plan
-            self._planned_on = self._session.snapshot
-            self.is_waiting = self._data_wait.is_waiting(plan, self._session.snapshot)
+            self._planned_on = self.snapshot
+            self.is_waiting = self._data_wait.is_waiting(plan, self.snapshot)
+            self._is_settled = not self.is_waiting
             self._read_s = time.monotonic()
 
     def postpone_expiry(self) -> None:
@@ -78,22 +88,29 @@ class ShownPlan:
         if not self.stale_reason:
             self._read_s = time.monotonic()
 
+    def needs_recheck(self, newest: Snapshot) -> bool:
+        """Whether `recheck` could have another result now."""
+        return not self._is_settled or self._inputs.have_changed(newest, self.latest.target)
+
     def recheck(self) -> None:
         """Plan again on the present state. While that waits for data, the previous result stays."""
         latest = self._try_to_plan()
-        if latest is None or self._data_wait.is_waiting(latest, self._session.snapshot):
+        if latest is None or self._data_wait.is_waiting(latest, self.snapshot):
             return
         was_not_confirmable = self.is_waiting or self.plan.blocking_checks
         is_same_and_safe = self.plan.is_repeated_by(latest) and latest.impact.grade is SafetyGrade.SAFE
         if (was_not_confirmable or is_same_and_safe) and not self._is_fixed:
             self.plan = latest
-            self._planned_on = self._session.snapshot
+            self._planned_on = self.snapshot
         if was_not_confirmable and not self._is_fixed:  # the repair of a host may take longer than the expiry
             self._read_s = time.monotonic()
         self.latest = latest
         self.is_waiting = False
+        self._is_settled = True
 
     def _try_to_plan(self) -> Plan | None:
+        self._inputs = PlanInputs(self._session.snapshot)
+        self._is_settled = False
         self.error = None
         try:
             return self._make_plan()

@@ -92,11 +92,16 @@ class Parameter(Immutable, kw_only=True):
             return bytesize.format_exact_bytes(int(value)).replace(" ", "")
         return f"{value:g}s" if self.value_type is Duration and value else f"{value:.12g}"
 
+    def format_for_field(self, value: ParameterValue) -> str:
+        """Like `format_value`, but a size is written as everywhere else on screen: `8 GiB`."""
+        is_size = self.value_type is ByteSize and value and not isinstance(value, str)
+        return bytesize.format_exact_bytes(int(value)) if is_size else self.format_value(value)
+
     def format_current_value(self, value: ParameterValue) -> str:
-        """Like `format_value`, but a size that fills no whole unit is rounded: `~3.61GiB`."""
-        text = self.format_value(value)
+        """Like `format_for_field`, but a size that fills no whole unit is rounded: `~3.61 GiB`."""
+        text = self.format_for_field(value)
         is_odd_size = self.value_type is ByteSize and text.endswith("bytes")
-        return f"~{bytesize.format_bytes(int(value))}".replace(" ", "") if is_odd_size else text
+        return f"~{bytesize.format_bytes(int(value))}" if is_odd_size else text
 
     def _is_in_range(self, value: float) -> bool:
         return (self.minimum is None or value >= self.minimum) and (self.maximum is None or value <= self.maximum)
@@ -156,6 +161,8 @@ class ReverseAction(Immutable, kw_only=True):
     action: str
     target: str
     parameters: tuple[tuple[str, ParameterValue], ...] = ()
+    notes: tuple[str, ...] = ()
+    """Sentences on what it does not roll back."""
 
     def __str__(self) -> str:
         return " ".join((self.action, self.target, *(f"--{name} {value}" for name, value in self.parameters)))

@@ -71,6 +71,8 @@ class Check(Immutable, kw_only=True):
     """Why its subject could not be read; None if it was read."""
     preparation: Preparation | None = None
     """For an unprepared host: each difference, and what corrects them."""
+    is_consequence: bool = False
+    """Another check of its plan names why it has failed, so only the details show this one."""
 
     @classmethod
     def from_failed_read(cls, name: str, reason: str, *, fix: str = "") -> "Check":
@@ -415,7 +417,10 @@ def _diff_step(before: Step, after: Step) -> Iterator[str]:
 
 
 def describe_blocking_checks(checks: Iterable[Check]) -> str:
-    return "; ".join(check.describe() for check in checks)
+    """Consequences are left out, unless there is nothing else: an empty text means that nothing has failed."""
+    failed = list(checks)
+    causes = [check for check in failed if not check.is_consequence]
+    return "; ".join(check.describe() for check in causes or failed)
 
 
 def _list_values(part: object) -> Any:

@@ -238,6 +238,12 @@ class TerminalApp(App[int]):
         timer._skip = False
         return timer
 
+    @property
+    def _background_screens(self) -> list[Screen[Any]]:
+        """None below an opaque screen: Textual would draw all of it again for each change of the hidden one."""
+        is_opaque = self._screen_stack and self._screen_stack[-1].styles.background.a == 1
+        return [] if is_opaque else super()._background_screens
+
     def action_redraw(self) -> None:
         """Redraw the whole screen."""
         if isinstance(self._driver, NonBlockingDriver):

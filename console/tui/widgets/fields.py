@@ -27,6 +27,9 @@ class TextField(Input):
     together: the letters after a backspace were inserted before it, and then deleted by it.
     """
 
+    cursor_blink = reactive(False, init=False)
+    """A blinking cursor would draw the screen twice a second."""
+
     async def _on_key(self, event: events.Key) -> None:
         if event.is_printable:
             return  # Input inserts it

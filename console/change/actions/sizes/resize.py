@@ -321,7 +321,9 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     if "memory" in given:  # the cache was resized with it
         given.add("cache")
     values = tuple((name, value) for name, value in previous.items() if value is not None and name in given)
-    return ReverseAction(action=plan.action, target=plan.target, parameters=values) if values else None
+    disk_bytes = int(plan.parameters.get("disk", 0))
+    notes = (f"The disk stays at {format_bytes(disk_bytes)}: it cannot be made smaller.",) if disk_bytes else ()
+    return ReverseAction(action=plan.action, target=plan.target, parameters=values, notes=notes) if values else None
 
 
 ACTION = Action(

@@ -67,7 +67,7 @@ class Dashboard(NodesView):
 
     def on_mount(self) -> None:
         self._wait_timer = self.set_interval(LOADING_TIMER_INTERVAL_S, self._update_wait_time)
-        self._feed.change_signal.subscribe(self, self._show)
+        self._feed.change_signal.subscribe(self, self._show_if_visible)
 
     @cached_property
     def _parts(self) -> "DashboardParts":
@@ -86,8 +86,10 @@ class Dashboard(NodesView):
     def on_key_bar_height_changed(self) -> None:
         self._arrange()
 
-    def on_screen_resume(self) -> None:
+    async def on_screen_resume(self) -> None:
         """Arrange the parts for the current snapshot; another screen may have ended or left a change."""
+        if self._is_built and self._feed.snapshot is not None:
+            await self._show(self._feed.snapshot)
         self._arrange()
         if self._is_built:
             self._update_interrupted()
@@ -139,6 +141,10 @@ class Dashboard(NodesView):
     @property
     def selected_time(self) -> datetime | None:
         return next((event.at for event in self._feed.events), None)
+
+    async def _show_if_visible(self, snapshot: "Snapshot") -> None:
+        if self.is_current or not self._is_built:
+            await self._show(snapshot)
 
     async def _show(self, snapshot: "Snapshot") -> None:
         with self.app.batch_update():  # one frame, also when the parts have just been created

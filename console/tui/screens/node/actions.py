@@ -56,8 +56,8 @@ class ActionMenu(ModalScreen[str | None]):
         super().__init__()
         self._feed = feed
         self._targets = targets
-        self._refusals: dict[str, str] = {}
-        """Why an action is unavailable, or empty, for the actions checked so far."""
+        self._refusals: dict[str, str | None] = {}
+        """Why an action is unavailable, or empty; None or missing while it is being checked."""
         self._listed = list_available_actions(feed.session, targets)
         self._offers = self._listed
         self._data_waits = {action.name: FreshDataWaiter(feed.session.plan_on_snapshot) for action in self._offers}
@@ -197,8 +197,10 @@ class ActionMenu(ModalScreen[str | None]):
         return [Option(self._draw_action(action), id=action.name) for action in self._listed]
 
     def _check_actions(self) -> None:
-        """Check every action for one target."""
-        self._refusals = {action.name: self._find_refusal(action) for action in self._offers}
+        """Check every action for one target. While one waits for data, its previous result stays."""
+        with self._feed.session.keep_snapshot():
+            found = {action.name: self._find_refusal(action) for action in self._offers}
+        self._refusals |= {name: refusal for name, refusal in found.items() if refusal is not None}
         self._show()
 
     async def _check_in_thread(self) -> None:
@@ -211,7 +213,7 @@ class ActionMenu(ModalScreen[str | None]):
                     self._show()
             await self._cluster_changed.wait()
 
-    def _find_refusal(self, action: Action) -> str:
+    def _find_refusal(self, action: Action) -> str | None:
         request = resolve_promote_alias(action.name, self._targets, {})
         return find_unavailable_reason(self._feed.session, *request, self._data_waits[action.name])
 

@@ -60,8 +60,8 @@ def find_unavailable_reason(
     targets: tuple[str, ...],
     values: Mapping[str, ParameterValue] = MappingProxyType({}),
     data_wait: FreshDataWaiter | None = None,
-) -> str:
-    """The first reason why an action is unavailable for these targets; empty if it is available or waits for data."""
+) -> str | None:
+    """The first reason why an action is unavailable for these targets; empty if it is available; None: no data yet."""
     if session.read_only:
         return session.journal_problem
     if action == "end-operation" and not values:  # the next screen lists the operations
@@ -72,7 +72,7 @@ def find_unavailable_reason(
             plans = [session.make_plan(action, target, values) for target, values in zip(targets, current, strict=True)]
             plan = next((plan for plan in plans if plan.blocking_checks), plans[0])
             if data_wait and data_wait.is_waiting(plan, session.snapshot):
-                return ""
+                return None
             if plan.blocking_checks:
                 return plan.blocking_checks[0].describe()
             # An action with settings asks for a new value on the next screen.

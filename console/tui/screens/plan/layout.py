@@ -45,7 +45,7 @@ class ChangeLayout(Vertical):
         yield self._trends
 
     def on_resize(self) -> None:
-        self._show_cluster()
+        self.show_cluster()
 
     def show(self, title: str, marks: ChangeMarks, *, is_running: bool = False) -> None:
         if title != self._title:
@@ -54,7 +54,7 @@ class ChangeLayout(Vertical):
         self._marks = marks
         self._predicted_for = None
         self._is_change_running = is_running
-        self._show_cluster()
+        self.show_cluster()
 
     def show_plan(self, title: str, plan: Plan) -> None:
         """Mark what a current plan will change. An equal plan is not predicted again: that is slow for many nodes."""
@@ -74,7 +74,8 @@ class ChangeLayout(Vertical):
         self._show_trends()
         return room
 
-    def _show_cluster(self) -> None:
+    def show_cluster(self) -> None:
+        """Draw the newest states, with the same marks."""
         if self._feed.snapshot is not None:
             self._tiers.show(self._feed.snapshot, self._marks, is_running=self._is_change_running)
         self._change.set_class(self._tiers.is_side_by_side, "framed")

@@ -12,6 +12,7 @@ from textual.widgets import Input
 from console.change.planning.registry import find_action
 from console.change.values.action import CurrentParameterValue, Parameter, ParameterValue
 from console.change.values.plan import Plan, PlanError
+from console.cluster.snapshot import Snapshot
 from console.presentation.plans import describe_missing_value
 from console.session import Session
 from console.tui.form import compose_field
@@ -43,13 +44,13 @@ class ParameterFields(Vertical):
                 yield TextBlock(lambda _: [draw_note(f"{'new':{INPUT_WIDTH}}possible")], fixed=True)
         by_name = {parameter.name: parameter for parameter in self._action.parameters}
         for name, setting in self._settings.items():
-            yield SettingField(by_name[name], setting, str(self._values.get(name, "")))
+            yield SettingField(by_name[name], setting, by_name[name].format_for_field(self._values.get(name, "")))
         self._field_names = set(self._settings)
-        yield from self._compose_new_options()
+        yield from self._compose_new_options(self._session.snapshot)
 
-    def _compose_new_options(self) -> ComposeResult:
+    def _compose_new_options(self, snapshot: Snapshot) -> ComposeResult:
         """A field for each option that applies now and has none yet. None is removed: its value is part of the plan."""
-        for parameter in self._action.list_parameters(self._session.snapshot, self._target):
+        for parameter in self._action.list_parameters(snapshot, self._target):
             if parameter.name not in self._field_names:
                 self._field_names.add(parameter.name)
                 text = parameter.format_value(self._values.get(parameter.name, parameter.default))
@@ -70,13 +71,14 @@ class ParameterFields(Vertical):
 
     def make_plan(self) -> Plan:
         """The plan in the current state of the cluster. Raises PlanError."""
-        self._add_proposals()
-        values = self._action.with_current_values(self._session.snapshot, self._target, self._values)
+        snapshot = self._session.snapshot
+        self._add_proposals(snapshot)
+        values = self._action.with_current_values(snapshot, self._target, self._values)
         return self._session.make_plan(self._action.name, self._target, values)
 
-    def _add_proposals(self) -> None:
+    def _add_proposals(self, snapshot: Snapshot) -> None:
         """Fill in the options that have no chosen value. The data for a proposal may arrive after the form opens."""
-        for name, value in self._action.propose_values(self._session.snapshot, self._target).items():
+        for name, value in self._action.propose_values(snapshot, self._target).items():
             if name in self._values:
                 continue
             self._values[name] = value
@@ -115,13 +117,13 @@ class ParameterFields(Vertical):
         """The fields for the values that the action changes."""
         return [field.query_one(Input) for field in self.query(SettingField)]
 
-    def update_from_plan(self, plan: Plan) -> None:
+    def update_from_plan(self, plan: Plan, snapshot: Snapshot) -> None:
         """Show the current values, and those that follow others in this plan."""
         with suppress(PlanError):  # the target is gone, which the plan screen reports
-            self._settings = self._action.read_current_values(self._session.snapshot, self._target, plan.parameters)
+            self._settings = self._action.read_current_values(snapshot, self._target, plan.parameters)
         if self._settings and not (self.query(SettingField) or self.has_focus_within):
             self._compose_with_current_values()
-        elif fields := list(self._compose_new_options()):
+        elif fields := list(self._compose_new_options(snapshot)):
             self.mount_all(fields)
         for widget in self.query(SettingField):
             if (setting := self._settings.get(widget.parameter.name)) is not None:
@@ -149,7 +151,7 @@ class SettingField(Horizontal):
         yield make_label(f" {self.parameter.name}")
         yield TextBlock(self._draw_current, id=f"now-{self.parameter.name}", fixed=True)
         yield self._input
-        yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True).add_class("note")
+        yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True)
 
     def show(self, setting: CurrentParameterValue) -> None:
         """Show the current state; without a typed value, the field shows what the value will be."""

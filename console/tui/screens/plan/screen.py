@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import ClassVar
 
+from msgspec.structs import replace
 from textual.app import ComposeResult
 from textual.containers import Vertical, VerticalScroll
 from textual.content import Content
@@ -39,7 +40,6 @@ from console.tui.widgets.styled_text import Cell, draw_alert, draw_paragraph, dr
 
 WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
 FAILED_CHECKS_TEXT = "This plan cannot run while checks fail; they are repeated while it is open"
-MAX_BUTTON_LENGTH = 16
 BRIEF_VERDICT_WIDTH = 40
 
 
@@ -59,17 +59,25 @@ class PlanScreen(Form[Run | None]):
 
     BINDINGS = make_bindings("plan")
     DEFAULT_CSS = """
-    PlanScreen .planned .note, PlanScreen #says-reason { visibility: hidden; }
-    PlanScreen .planned .here > .note, PlanScreen .here > #says-reason { visibility: visible; }
+    PlanScreen #says-reason { visibility: hidden; }
+    PlanScreen .here > #says-reason { visibility: visible; }
     PlanScreen .outdated { text-opacity: 50%; }
     """
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
     key_scope: ClassVar[str] = "plan"
 
     def __init__(
-        self, feed: SnapshotFeed, action: str, target: str, values: Mapping[str, ParameterValue], reason: str = ""
+        self,
+        feed: SnapshotFeed,
+        action: str,
+        target: str,
+        values: Mapping[str, ParameterValue],
+        reason: str = "",
+        notes: tuple[str, ...] = (),
     ) -> None:
+        """`notes` are shown before those of the plan, such as what a rollback leaves."""
         super().__init__()
+        self._notes = notes
         self._feed = feed
         self._proposed_reason = reason
         self._change_layout = ChangeLayout(feed, self._compose_change)
@@ -99,13 +107,13 @@ class PlanScreen(Form[Run | None]):
         with Vertical(id="form"):
             yield from self.compose_reason(self._proposed_reason)
             yield from compose_field("confirm", ConfirmInput(name=CONFIRM_FIELD_NAME, compact=True), ())
-            yield from self.compose_buttons(self._shown.plan.title)
+            yield from self.compose_buttons("Run")
 
     def on_mount(self) -> None:
         """Follow the cluster; older notices would take lines from the plan."""
         self.app.clear_notifications()
         self.screen_layout_refresh_signal.subscribe(self, self._fit_page)
-        self._feed.change_signal.subscribe(self, self._recheck_plan)
+        self._feed.change_signal.subscribe(self, self._follow_cluster)
         self._show()
         if self._shown.is_waiting:
             self.run_worker(self._read_and_recheck())
@@ -224,13 +232,25 @@ class PlanScreen(Form[Run | None]):
         plan = self._shown.plan
         for question in list_questions(plan) if plan.blocking_checks else ():
             session.poller.inspector.request(question, interval_s=0.0)
-        self._recheck_plan(await session.refresh_nodes(plan.target))
+        await session.refresh_nodes(plan.target)
+        self._recheck()
 
-    def _recheck_plan(self, _: Snapshot) -> None:
-        self._shown.recheck()
-        self._show()
+    def _recheck(self) -> None:
+        with self._feed.session.keep_snapshot():
+            self._shown.recheck()
+            self._show()
+
+    def _follow_cluster(self, shown: Snapshot) -> None:
+        """The plan follows the newest snapshot, also while the screens are paused."""
+        if self._shown.needs_recheck(self._feed.newest_snapshot or shown):
+            self._recheck()
+        else:
+            self._feed.session.keep_reading_for(self._shown.latest)
+            self._change_layout.show_cluster()
+            redraw_text_blocks(self, "title")
 
     def _submit(self) -> None:
+        self._shown.recheck()
         if self._started or self._blocker or self._shown.stale_reason or not is_terminal_large_enough(self.app.size):
             self._show()  # it says what prevents the start
             return
@@ -247,16 +267,13 @@ class PlanScreen(Form[Run | None]):
     def _show(self) -> None:
         self._required = self._feed.session.find_required_confirmation(self._shown.plan)
         confirm_text = self._required.text_to_type
-        title = self._shown.plan.title
         can_start = not self._blocker and not self._shown.stale_reason
         # A field must not appear or vanish while someone types: text would go to another one.
         self._was_startable |= self._blocker in (None, Blocker.WAITING, Blocker.NO_PLAN, Blocker.MISSING_VALUE)
         self.query_one("#field-reason").display = self._was_startable
         self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
         self.query_one("#go", Button).display = can_start
-        self.query_one("#go", Button).label = Content(title if len(title) <= MAX_BUTTON_LENGTH else "Run")
-        self._parameters.update_from_plan(self._shown.latest)
-        self._parameters.set_class(bool(self._parameters.missing_value_hint) and not self._blocker, "planned")
+        self._parameters.update_from_plan(self._shown.latest, self._shown.snapshot)
         self._arrange()
         self.query_one("#same").display = can_start
         self.query_one("#state").display = not can_start or bool(describe_risk(self._required))
@@ -293,10 +310,11 @@ class PlanScreen(Form[Run | None]):
         if self._shown.is_waiting:
             return [draw_paragraph(Cell("◎ READING  ", styles.CHANGING), "the nodes that this plan depends on", width)]
         plan = self._shown.plan if self._shown.is_outdated else self._shown.latest
-        plan = name_fields_in_plan(plan, self._parameters.names)
+        plan = name_fields_in_plan(replace(plan, notes=(*self._notes, *plan.notes)), self._parameters.names)
         if self._shows_details:
             return [*draw_plan(plan, width), Content(""), shell.draw_wrapped_command(self._run_command, width)]
-        lines = [] if self._needs_value else present_short_plan(plan, width)
+        has_no_value = self._parameters.missing_value_hint and not (plan.steps or plan.blocking_checks)
+        lines = [] if has_no_value else present_short_plan(plan, width)
         return draw_lines(drop_blank_lines([*lines, ()], self._room))
 
     def _draw_verdict(self, width: int) -> Content:

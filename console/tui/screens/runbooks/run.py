@@ -11,6 +11,7 @@ from textual.screen import Screen
 from textual.widgets import Button, Input
 
 from console.change.engine.run import Confirmation
+from console.change.review.shown_plan import ShownPlan
 from console.change.runbook.dry_run import predict_targets
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.cluster.text import clean
@@ -238,6 +239,14 @@ class RunbookRunScreen(Screen[None]):
         else:
             field.focus()
 
+    def _follow_plan(self, shown: ShownPlan) -> None:
+        session = self._feed.session
+        with session.keep_snapshot():
+            if shown.needs_recheck(session.snapshot):
+                shown.recheck()
+            else:
+                session.keep_reading_for(shown.latest)
+
     def _show(self) -> None:
         if not self.is_attached:
             return
@@ -249,7 +258,7 @@ class RunbookRunScreen(Screen[None]):
         was_stale = bool(self._stale_reason)
         self._stale_reason = ""
         if self._question and (shown := self._question.shown_plan):
-            shown.recheck()
+            self._follow_plan(shown)
             self._stale_reason = shown.stale_reason
             self.query_one("#buttons").display = not self._stale_reason
             self.query_one("#field-confirm").display = bool(self._question.text_to_type) and not self._stale_reason
