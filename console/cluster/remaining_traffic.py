@@ -52,7 +52,10 @@ def gets_unwanted_requests(entry: PoolMember) -> bool:
 
 
 def would_lose_requests(entry: PoolMember) -> bool:
-    """Whether requests arrive that would fail if the server stopped now."""
+    """Whether requests arrive that would fail if the server stopped now.
+
+    Those on a route with `option redispatch` would not, because HAProxy sends them to another server.
+    """
     bypasses = _list_open_bypasses(entry)
     used = bypasses if entry.gets_late_requests else [bypass for bypass in bypasses if bypass.is_used]
     return gets_unwanted_requests(entry) and not (used and all(bypass.is_redispatched for bypass in used))

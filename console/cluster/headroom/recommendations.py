@@ -39,6 +39,7 @@ CPU_MEASURING_HINT = "to measure it, add a `size` table whose plugin reads the C
 MAX_MEMORY_USAGE = 0.9
 MIN_DAYS_UNTIL_FULL = 30
 PLANNING_HORIZON_DAYS = 180
+"""A recommended disk is meant to last this long at the recorded rate of growth."""
 MAX_SHOWN_DAYS = 1000
 MIN_GROWTH_FACTOR = 1.5
 MAX_GROWTH_FACTOR = 4.0

@@ -87,6 +87,7 @@ def parse_operation_number(operation: str) -> int:
 
 
 def _make_id(entry: Document, process: str) -> str:
+    """Its second part identifies the process and the connection, because MongoDB reuses numbers after a restart."""
     origin = hashlib.sha256(f"{process} {entry.get('connectionId')}".encode()).hexdigest()
     return f"{entry.get('opid', 0)}-{origin[:8]}"
 
