@@ -19,7 +19,7 @@ RUN_TIMEOUT_S = 300.0
 STEADY_S = 8.0
 KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
-DASHBOARD = r"\A Watchkeeper "
+DASHBOARD = r"\A.*\[1 dashboard]"
 RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
 RUNBOOK_PROBLEM = r"Choose how to continue|to choose|Yes, continue"
 
