@@ -169,12 +169,17 @@ def _format_weights(entries: Sequence[PoolMember]) -> str:
 
 def _list_share(snapshot: Snapshot, entries: Sequence[PoolMember]) -> Iterator[TableValue]:
     """The share of these entries in the requests of their backends; nothing if none were counted."""
-    backends = group_by_backend(snapshot)
-    known = [entry for entry in entries if entry.known]
-    peers = (peer for entry in known for _, peer in backends.get((entry.balancer, entry.backend), ()))
-    if total := sum(peer.requests_s or 0.0 for peer in peers):
+    known = [entry for entry in entries if entry.known and entry.requests_s is not None]
+    if total := sum(_sum_requests_per_s(snapshot, entry) for entry in known):
         yield Phrase(" share", StatusLevel.QUIET)
         yield Usage(sum(entry.requests_s or 0.0 for entry in known), total, is_limit=False)
+
+
+def _sum_requests_per_s(snapshot: Snapshot, entry: PoolMember) -> float:
+    """Those of all servers in its backend."""
+    return sum(
+        peer.requests_s or 0.0 for _, peer in group_by_backend(snapshot).get((entry.balancer, entry.backend), ())
+    )
 
 
 def _list_size(node: Node, *, is_main_fact: bool) -> Iterator[Fact]:

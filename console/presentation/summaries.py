@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from console.cluster.routing.serving import group_by_state
 from console.cluster.snapshot import (
     Availability,
     Balancer,
@@ -44,21 +45,32 @@ def summarize_service(service: ServiceAvailability, *, figures: bool) -> list[Ph
     return [_summarize_answer(name, answer, figures=figures) for name, answer in service.by_name.items()]
 
 
-def summarize_tolerance(limit: FaultTolerance) -> str:
-    """`can lose 1 balancer, 2 servers, 1 member`; or the machines, if they have several roles."""
+def list_tolerance_texts(limit: FaultTolerance) -> list[str]:
+    """`can lose 1 balancer, 2 servers, 1 member`, then shorter forms; or the machines, if they have several roles.
+
+    The shorter forms have the tiers without a condition, and only the weakest tier. They end with an ellipsis.
+    """
     condition = " (if clients switch)" if limit.must_clients_switch else ""
     if limit.machines is not None:
         text = f"can lose {pluralize(limit.machines, 'machine')}{condition}"
-        return text if limit.machines else "cannot lose another machine"
-    balancers = [pluralize(limit.balancers, "balancer") + condition] if limit.are_balancers_known else []
-    counts = *balancers, pluralize(limit.app_servers, "server"), pluralize(limit.members, "member")
-    return f"can lose {', '.join(counts)}"
+        return [text if limit.machines else "cannot lose another machine"]
+    counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
+    texts = {tier: pluralize(count, tier) + (condition if tier == "balancer" else "") for tier, count in counts.items()}
+    if not limit.are_balancers_known:
+        del counts["balancer"]
+    unconditional = [tier for tier in counts if not (condition and tier == "balancer")]
+    forms = counts, unconditional, [min(reversed(counts), key=counts.__getitem__)]
+    return [
+        f"can lose {', '.join(texts[tier] for tier in form)}{', …' if len(form) < len(counts) else ''}"
+        for form in forms
+    ]
 
 
 def count_serving(snapshot: Snapshot) -> Phrase:
-    servers = snapshot.app_servers
-    some_unknown = any(server.health is Health.UNKNOWN for server in servers)
-    return _summarize_ratio(sum(server.is_serving for server in servers), len(servers), "serving", some_unknown)
+    groups = group_by_state(snapshot.app_servers)
+    serving = sum(len(group) for group in groups if group[0].is_serving)
+    some_unknown = any(group[0].health is Health.UNKNOWN for group in groups)
+    return _summarize_ratio(serving, len(snapshot.app_servers), "serving", some_unknown)
 
 
 def count_healthy(nodes: Sequence[Balancer | Node], label: str) -> Phrase:

@@ -34,8 +34,8 @@ from console.presentation.summaries import (
     count_healthy,
     count_serving,
     count_votes,
+    list_tolerance_texts,
     summarize_service,
-    summarize_tolerance,
     summarize_verdict,
 )
 from console.presentation.tiers import (
@@ -84,7 +84,7 @@ def lay_out_verdict(snapshot: Snapshot, width: int) -> list[Line]:
     elif verdict.has_informative_message and verdict.message:
         lines += lay_out_text(Span(verdict.message), width, indent=2)
     if verdict.condition in (Condition.HEALTHY, Condition.DEGRADED):
-        lines += lay_out_text(Span(summarize_tolerance(snapshot.fault_tolerance)), width, indent=2)
+        lines += lay_out_text(Span(list_tolerance_texts(snapshot.fault_tolerance)[0]), width, indent=2)
     return lines
 
 

@@ -56,6 +56,15 @@ def predict_failures(snapshot: Snapshot, only: str = "") -> list[FailurePredicti
     ]
 
 
+def predict_machine_failure(snapshot: Snapshot, name: str) -> FailurePrediction | None:
+    """For the machine of this name, without a look at the others; None if it is not in use."""
+    machine = next((machine for machine in list_machines(snapshot.nodes) if machine.name == name), None)
+    if machine is None:
+        return next(iter(predict_failures(snapshot, name)), None)
+    nodes = [node.name for node in machine.nodes if not snapshot.is_unused_spare(node)]
+    return predict_failure(snapshot, name, "machine", nodes) if nodes else None
+
+
 def _find_worst_result(takeovers: Iterable[Takeover]) -> bool | None:
     results = {takeover.succeeds for takeover in takeovers}
     return next((result for result in (False, None) if result in results), True)

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime
 
-from console.cluster.readiness.failures import FailurePrediction, predict_failures
+from console.cluster.readiness.failures import FailurePrediction, predict_failures, predict_machine_failure
 from console.cluster.readiness.reboots import list_reboot_tests
 from console.cluster.readiness.results import TAKEOVER_CODE, ReadinessTest, Result, make_test
 from console.cluster.readiness.takeover_tests import list_takeover_tests
@@ -80,7 +80,8 @@ def assess_readiness(snapshot: Snapshot, measured: Sequence[Pause] = (), drills:
 
 def assess_loss(snapshot: Snapshot, name: str, measured: Sequence[Pause] = ()) -> ReadinessRow | None:
     """The row of one machine; None if it has none, as an unused spare."""
-    return next((_make_row(snapshot, each, measured, ()) for each in predict_failures(snapshot, name)), None)
+    prediction = predict_machine_failure(snapshot, name)
+    return _make_row(snapshot, prediction, measured, ()) if prediction else None
 
 
 def make_takeover_test(snapshot: Snapshot, prediction: FailurePrediction) -> ReadinessTest:

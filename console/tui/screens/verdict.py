@@ -6,15 +6,15 @@ from textual.content import Content
 
 from console.cluster.findings.finding import affects_verdict
 from console.cluster.findings.titles import make_title
-from console.cluster.snapshot import Availability, FaultTolerance, ServiceAvailability, SuccessState
-from console.cluster.text import pluralize
+from console.cluster.snapshot import ServiceAvailability
 from console.cluster.verdict.verdict import Condition
 from console.presentation.card import needs_card
-from console.presentation.rows import format_number
+from console.presentation.summaries import list_tolerance_texts, summarize_service
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets import styles
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.styled_text import Cell, draw_line, format_duration
+from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL
 
 CELL_BY_CLUSTER_CONDITION = {
     Condition.READING: Cell("◎ READING", styles.CHANGING),
@@ -76,7 +76,7 @@ def draw_verdict(feed: SnapshotFeed, width: int, *, has_card: bool = False) -> C
         reason = Cell(make_title(worst) if worst and not has_card else "", styles.BOLD)
     detailed, brief = ([condition, *_describe_service(snapshot.availability, figures)] for figures in (True, False))
     is_serving = feed.verdict.condition in (Condition.HEALTHY, Condition.DEGRADED)
-    losses = _describe_losses(snapshot.fault_tolerance) if is_serving else []
+    losses = [Cell(text, styles.MUTED) for text in list_tolerance_texts(snapshot.fault_tolerance) if is_serving]
     endings = [*([reason, loss] for loss in losses), [reason], *([loss] for loss in losses)]
     if not worst and any(finding.code == "takeover-fails" for finding in snapshot.findings):
         endings.remove([reason])  # "all nodes are up" would hide that no member can be lost
@@ -84,50 +84,10 @@ def draw_verdict(feed: SnapshotFeed, width: int, *, has_card: bool = False) -> C
     return next((content for content in choices if content.cell_length < width), _join(brief))
 
 
-def _describe_answer(name: str, answer: Availability, figures: bool = False) -> Cell:
-    """`requests ok 238/s`, `66 % of requests fail`, `requests wait, 1 failed`."""
-    outcome = "wait" if answer.is_waiting else "fail"
-    if name == "requests" and answer.is_waiting and answer.traffic.failed:
-        outcome += f", {answer.traffic.failed} failed"
-    match answer.result:
-        case SuccessState.YES:
-            response_ms = answer.traffic.response_ms if name == "requests" else None
-            values = filter(None, (answer.headline_value, format_number(response_ms, "{:.0f} ms", "")))
-            return Cell(f"{name} ok {', '.join(values) if figures else ''}".rstrip())
-        case SuccessState.PARTLY:
-            share = f"{answer.headline_value} of" if answer.headline_value else "some"
-            return Cell(f"{share} {name} {outcome}", styles.DOWN)
-        case SuccessState.NO:
-            return Cell(f"{name} {outcome}", styles.WARNING if answer.is_waiting else styles.DOWN)
-        case SuccessState.NOT_MEASURED if answer.is_recovering:
-            return Cell(f"{name} recovering", styles.WARNING)
-        case SuccessState.NOT_MEASURED:
-            return Cell(f"{name} not measured", styles.MUTED)
-
-
 def _describe_service(service: ServiceAvailability, figures: bool) -> list[Cell]:
-    if service.requests.state == service.writes.state == SuccessState.NOT_MEASURED:
-        return [_describe_answer("requests and writes", service.requests)]
-    return [_describe_answer(name, answer, figures) for name, answer in service.by_name.items()]
-
-
-def _describe_losses(limit: FaultTolerance) -> list[Cell]:
-    """All tiers, those without a condition, and only the weakest one; or the machines, if they have several roles.
-
-    A list that lacks a tier ends with an ellipsis.
-    """
-    condition = " (if clients switch)" if limit.must_clients_switch else ""
-    if limit.machines is not None:
-        text = f"can lose {pluralize(limit.machines, 'machine')}{condition}"
-        return [Cell(text if limit.machines else "cannot lose another machine", styles.MUTED)]
-    counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
-    texts = {tier: pluralize(count, tier) + (condition if tier == "balancer" else "") for tier, count in counts.items()}
-    if not limit.are_balancers_known:
-        del counts["balancer"]
-    unconditional = [tier for tier in counts if not (condition and tier == "balancer")]
-    forms = counts, unconditional, [min(reversed(counts), key=counts.__getitem__)]
-    lists = ([*(texts[tier] for tier in form), *(["…"] if len(form) < len(counts) else [])] for form in forms)
-    return [Cell(f"can lose {', '.join(items)}", styles.MUTED) for items in lists]
+    return [
+        Cell(text, SYMBOL_BY_STATUS_LEVEL[level].style) for text, level in summarize_service(service, figures=figures)
+    ]
 
 
 def _join(cells: list[Cell]) -> Content:

@@ -69,6 +69,9 @@ class DashboardParts:
         """None until the session is open: the first snapshot does not wait for the journal."""
         self._essential_widths: dict[str, int] = {}
         self._heights: dict[str, int] = {}
+        self._selection_state: object = None
+        self._selection_snapshot: Snapshot | None = None
+        """Both are what the panel of the selected node shows."""
 
     def make_header(self) -> Header:
         return Header(
@@ -154,14 +157,20 @@ class DashboardParts:
         panel = self._screen.query_one("#selection", Panel)
         selected = self._screen.selected_node
         if selected is None:
+            self._selection_state = None
             panel.set_content(lambda _: ("No row is selected", []))
             return
         tier, name = selected
         height = self._heights["selection"] - self._border_height
+        can_change = feed.connected and not feed.session.read_only
+        state = selected, height, can_change, self._history and self._history.revision
+        if state == self._selection_state and snapshot is self._selection_snapshot:
+            return
+        self._selection_state = state
+        self._selection_snapshot = snapshot
         last_change = self._history.describe_last_change(name) if self._history else ""
         pauses = list_measured_pauses(snapshot, feed.tracker.incidents) if feed.tracker else []
         summary = summarize_node(snapshot, tier, name, last_change, pauses)
-        can_change = feed.connected and not feed.session.read_only
         keymap = get_keymap(self._screen.app)
         panel.set_content(
             lambda width: (summary.title, draw_summary(summary, width, height)),

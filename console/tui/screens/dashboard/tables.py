@@ -1,14 +1,15 @@
 """Draws the tables of `console.presentation.tiers`: their titles, summaries and the widths of their columns."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
 from msgspec.structs import replace
 from rich.cells import cell_len
 
 from console.cluster.routing.serving import find_unusual_weights, group_by_state
-from console.cluster.snapshot import Balancer, Health, Node, ReplicaSet, Snapshot
+from console.cluster.snapshot import Snapshot
 from console.presentation.rows import Status
+from console.presentation.summaries import count_healthy, count_serving, count_votes
 from console.presentation.tiers import (
     NO_VALUE,
     USAGE_WARNING_SHARE,
@@ -73,8 +74,7 @@ COLUMN_BY_TITLE = {
 def make_server_table(snapshot: Snapshot) -> TableData:
     servers = snapshot.app_servers
     groups = group_by_state(servers)
-    serving = sum(len(group) for group in groups if group[0].is_serving)
-    summary = format_ratio(serving, len(servers), "serving", any(group[0].health is Health.UNKNOWN for group in groups))
+    summary = count_serving(snapshot)
     data = _make_table(present_servers(snapshot), "SERVERS", summary, 14, "no application servers configured")
     data = _name_backends(data, snapshot)
     index_by_name = {name: index for index, name in enumerate(list_row_keys(data.rows))}
@@ -102,21 +102,21 @@ def _replace_columns(data: TableData, *columns: Column) -> TableData:
 
 
 def make_balancer_table(snapshot: Snapshot) -> TableData:
-    summary = _count_healthy(snapshot.managed_balancers, "up")
+    summary = count_healthy(snapshot.managed_balancers, "up")
     return _make_table(present_balancers(snapshot), "BALANCERS", summary, 10, "no load balancers configured")
 
 
 def make_member_table(snapshot: Snapshot) -> TableData:
     title = f"REPLICA SET {snapshot.replica_set.name}".strip()
     empty_text = "no replica set configured" if snapshot.has_been_read else "loading…"
-    data = _make_table(present_members(snapshot), title, _summarize_votes(snapshot.replica_set), 10, empty_text)
+    data = _make_table(present_members(snapshot), title, count_votes(snapshot.replica_set), 10, empty_text)
     tree_width = cell_len(data.rows[0].cells[1].text) if snapshot.replica_set.members else 1
     return _replace_columns(data, Column("", tree_width, tree_width), MEMORY_LIMIT_COLUMN)
 
 
 def make_node_table(snapshot: Snapshot) -> TableData:
     table = present_hosts(snapshot)
-    return _make_table(table, "HOSTS", _count_healthy(table.nodes, "seen"), 12, "no nodes configured")
+    return _make_table(table, "HOSTS", count_healthy(table.nodes, "seen"), 12, "no nodes configured")
 
 
 TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
@@ -128,7 +128,7 @@ TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
 """By tier."""
 
 
-def _make_table(table: TierTable, title: str, summary: Cell, name_width: int, empty_text: str) -> TableData:
+def _make_table(table: TierTable, title: str, summary: Phrase, name_width: int, empty_text: str) -> TableData:
     titles = [column.short.title for column in table.columns if column.short]
     # The other columns are named after balancers.
     columns = (COLUMN_BY_TITLE.get(title) or Column(title, max(7, len(title))) for title in titles)
@@ -136,7 +136,7 @@ def _make_table(table: TierTable, title: str, summary: Cell, name_width: int, em
     names = [node.name for node in nodes]
     rows = LazyRows(names, lambda index: _make_row(table, nodes[index]))
     width = _choose_name_width(list(map(table.get_label, nodes)), name_width)
-    data = TableData(title, summary, (Column("name", width, width), *columns), rows, empty_text)
+    data = TableData(title, make_cell(summary), (Column("name", width, width), *columns), rows, empty_text)
     return replace(data, title_columns=2 if titles[0] else 3) if len(nodes) <= MAX_ROWS_BELOW_ONE_LINE else data
 
 
@@ -176,28 +176,3 @@ def format_usage_meter(used: float | None, total: float | None, is_limit: bool =
     if is_limit and percent > 95:
         return Cell(text, styles.DOWN)
     return Cell(text, styles.WARNING if is_limit and percent > 100 * USAGE_WARNING_SHARE else styles.MUTED)
-
-
-def format_ratio(good: int, total: int, label: str, some_unknown: bool) -> Cell:
-    """`2 of 3 up`; empty when there are none."""
-    if not total:
-        return Cell("")
-    text = f"{good} of {total} {label}"
-    if good == total:
-        return Cell(text, styles.MUTED)
-    if some_unknown:
-        return Cell(text if good else "unknown", styles.UNKNOWN)
-    return Cell(text, styles.WARNING if good else styles.DOWN)
-
-
-def _count_healthy(nodes: Sequence[Balancer | Node], label: str) -> Cell:
-    healths = [node.health for node in nodes]
-    return format_ratio(healths.count(Health.UP), len(nodes), label, Health.UNKNOWN in healths)
-
-
-def _summarize_votes(replica_set: ReplicaSet) -> Cell:
-    if replica_set.members and not replica_set.is_known:
-        return Cell("not read yet", styles.UNKNOWN)
-    some_unknown = any(member.health is Health.UNKNOWN for member in replica_set.members)
-    votes = format_ratio(replica_set.voters_up, replica_set.votes, "votes", some_unknown)
-    return votes if some_unknown or replica_set.voters_up >= replica_set.majority else Cell(votes.text, styles.DOWN)
