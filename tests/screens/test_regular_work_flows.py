@@ -74,6 +74,8 @@ async def test_the_downtime(as_approved: Gallery, tmp_path: Path, monkeypatch: p
         world(CLUSTER).reload("lb1")
         await driver.press("b", "shift+tab", "enter")
         await compare(driver, as_approved, "clients may have written", "flow-downtime-doubt")
+        await driver.press("enter")
+        await driver.see("Stop the runbook?")  # one key never loses data
 
 
 async def test_the_renewal(as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -100,7 +100,8 @@ async def test_the_card_leads_to_a_runbook(name: str, as_approved: Gallery, tmp_
         await pilot.see("recover-majority")
         if name == "runbook-last-resort":
             await pilot.press("F")
-            await pilot.see("survivor=db3")
+            await pilot.see("at worst")
+            assert "survivor=db3" in pilot.app.screen.clipboard_text
 
     await as_approved(console_on(StillSession(with_steps(snapshot)), tmp_path), name, before)
 

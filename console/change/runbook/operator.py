@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, RunState
+from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.review.shown_plan import PlanningSession, ShownPlan
 from console.change.runbook.format import NODES_PARAMETER, TARGET_PARAMETER, StageTable, fill_placeholders
@@ -176,6 +177,11 @@ class StageQuestion(Immutable, kw_only=True):
     def text_to_type(self) -> str | None:
         """The name to type to continue; None if no name is required."""
         return self.required_confirmation.text_to_type if self.plan else self.name_to_type
+
+    @property
+    def is_no_by_default(self) -> bool:
+        """A rollback asks a question only if it may lose data, so one key must not say yes."""
+        return self.kind == "question" and get_rolled_back_key(self.task.key) != self.task.key
 
     @property
     def required_confirmation(self) -> RequiredConfirmation:

@@ -57,6 +57,7 @@ from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
 from console.presentation.rows import Row, Section, make_labelled_rows, make_note_row
 from console.presentation.runbooks import DRY_RUN_STATUS, present_machines, present_purpose, present_stages
+from console.presentation.short_plan import describe_reserves
 from console.session import Session
 
 CONFIRM_OPTION = click.option(
@@ -330,6 +331,8 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
     if (worst := combine_impacts(stages)) and not as_json:
         has_warnings = any(stage.has_warnings for stage in stages)
         impact = present_impact(worst, has_warnings=has_warnings, is_for_people=sys.stdout.isatty())
+        if sys.stdout.isatty():
+            impact = impact._replace(value=describe_reserves(worst))
         echo(f"overall     worst {format_row(impact)}")
     return 3 if any(stage.status == "refused" for stage in stages) else 0
 

@@ -26,6 +26,7 @@ class RunbookLayout(Vertical):
         super().__init__()
         self._feed = feed
         self._marks = ChangeMarks()
+        self._needs_wide_page = False
         self._tiers = ChangeTiers()
         self._strip = TextBlock(self._draw_strip, id="strip", fixed=True)
         self._frame = Vertical(*page_parts, id="stage", classes="framed")
@@ -38,6 +39,12 @@ class RunbookLayout(Vertical):
 
     def on_resize(self) -> None:
         self.show_cluster(self._marks)
+        self.widen_page(self._needs_wide_page)
+
+    def widen_page(self, is_needed: bool) -> None:
+        """Details have tables and commands, so on a narrow terminal they also get the place of the stages."""
+        self._needs_wide_page = is_needed
+        self.stages.display = not is_needed or self.app.size.width >= WIDE_LAYOUT_MIN_WIDTH
 
     def show_cluster(self, marks: ChangeMarks) -> None:
         """The tiers if they fit side by side; else their nodes in one line."""

@@ -154,6 +154,7 @@ class RunbookPreviewScreen(Form[None]):
 
     def action_toggle_details(self) -> None:
         self._shows_details = not self._shows_details
+        self._runbook_layout.widen_page(self._shows_details)
         self._page.scroll_home(animate=False)
         self._show()
 

@@ -32,13 +32,13 @@ MAX_LISTED_CHANGES = 4
 
 def draw_summary(runbook: Runbook, duration: str, stages: Sequence[DryRunStage] | None, width: int) -> list[Content]:
     """The purpose, the worst moment of the run, and the warnings; `stages` is None while the dry run is in progress."""
-    lines = [draw_paragraph(" ", runbook.table.purpose, width), Content("")]
+    lines = [draw_paragraph(" ", runbook.table.purpose, width)]
     if stages is None:
-        return [*lines, draw_line(Cell(" dry run in progress…", styles.CHANGING))]
+        return [*lines, Content(""), draw_line(Cell(" dry run in progress…", styles.CHANGING))]
     if worst := present_worst_moment(stages):
         status = format_status(worst.status)
         label = Cell(f" {status.text.upper()}  ", status.style)
-        lines.append(draw_paragraph(label, worst.value, width, styles.BOLD, indent=3))
+        lines += [Content(""), draw_paragraph(label, worst.value, width, styles.BOLD, indent=3)]
     elections = count_elections(stages)
     facts = {"elections": f"{elections} expected" if elections else "", "duration": duration}
     lines += draw_rows(make_labelled_rows(facts), width, indent=3)

@@ -151,7 +151,9 @@ class RunbookRunScreen(Screen[None]):
             can_end = choice == "stop" or (choice == "unwind" and run is not None and not run.progress.is_rolling_back)
             return active and not self._driver.requested_end and can_end
         if action == "focus_answer":
-            return question is not None and question.kind != "problem" and not self._stale_reason
+            return question is not None and not (
+                question.kind == "problem" or question.is_no_by_default or self._stale_reason
+            )
         if action == "scroll_pages":
             return self._page.max_scroll_y > 0
         if action in ("pause", "unpause"):
@@ -186,8 +188,9 @@ class RunbookRunScreen(Screen[None]):
 
     def action_focus_answer(self) -> None:
         """Enter on the page goes to where the next Enter confirms."""
-        is_typed = self._question is not None and self._question.text_to_type is not None
-        self.set_focus(self.query_one(ConfirmInput) if is_typed else self.query_one("#go"), scroll_visible=False)
+        if question := self._question:
+            button = self.query_one("#no" if question.is_no_by_default else "#go")
+            self.set_focus(self.query_one(ConfirmInput) if question.text_to_type else button, scroll_visible=False)
 
     def action_toggle_details(self) -> None:
         self._shows_details = not self._shows_details
@@ -266,6 +269,7 @@ class RunbookRunScreen(Screen[None]):
                 self._reset_form()  # the hidden field has lost the focus, so the letters of a name would be commands
         redraw_text_blocks(self, "text", "state")
         self._runbook_layout.show_cluster(self._mark_nodes())
+        self._runbook_layout.widen_page(self._shows_details)
         self._show_stages()
         self._show_keys()
 

@@ -38,6 +38,8 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
         return [*paused, draw_warning(_describe_typed_confirmation(question), width)]
     if question.plan is not None:
         return [*paused, _draw_request("Not started. To run it, press Enter.", width)]
+    if question.is_no_by_default:
+        return [*paused, _draw_request("Waiting for your answer. For yes: Tab, then Enter.", width)]
     if question.kind != "problem":
         return paused or [_draw_request("Waiting for your answer. Enter continues.", width)]
     return [*paused, _draw_request("Choose how to continue:", width), *_draw_choices(screen, width)]

@@ -96,10 +96,12 @@ def draw_clients_so_far(driver: RunbookDriver, width: int) -> list[Content]:
 
 
 def draw_details(driver: RunbookDriver, width: int) -> list[Content]:
-    """All of the open plan, the events that the list of stages does not show, and the command to resume."""
+    """All of the open plan or question, the events that the list of stages does not show, and the command to resume."""
     lines = []
     if driver.question is not None and driver.question.plan is not None:
         lines += draw_plan(name_fields_in_plan(driver.question.plan), width)
+    elif driver.question is not None:
+        lines += _draw_question(driver.question, driver.question.target_details, width)
     entries = (pair for pair in _drop_superseded(driver.events) if pair[1].kind not in KINDS_SHOWN_ELSEWHERE)
     if events := [_draw_event(entry, at, width) for at, entry in islice(entries, MAX_EVENTS)]:
         lines += [draw_heading("EVENTS, NEWEST FIRST", width), *events]
