@@ -162,16 +162,17 @@ async def test_an_odd_size_is_shown_rounded_and_is_no_change() -> None:
         assert "Nothing to change yet" in pilot.words
 
 
-async def test_a_value_without_a_unit_shows_only_its_error_and_the_limits_stay_visible() -> None:
+async def test_a_value_without_a_unit_shows_only_its_error_and_no_empty_column_follows() -> None:
     async with opened(StillSession(calm())) as pilot:
         pilot.app.navigator.open_plan("resize", "db2")
         await pilot.pause()
         await pilot.press("8")
         await pilot.see("expected an amount with its unit")
         assert "NO CHANGE NEEDED" not in "".join(pilot.lines)
-        await pilot.press(*"GiB", "tab")
+        await pilot.press(*"GiB")
         await pilot.see("Resize db2 to 8 GiB")
         await pilot.see("6 GiB in use; maximum unknown")
+        assert ["now", "new"] in [line.strip("│").split() for line in pilot.lines]
 
 
 async def test_a_rollback_has_sizes_with_units_and_says_that_the_disk_stays(monkeypatch: pytest.MonkeyPatch) -> None:

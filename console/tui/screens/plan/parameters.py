@@ -20,9 +20,6 @@ from console.tui.widgets.common import TextBlock, make_label, redraw_text_blocks
 from console.tui.widgets.fields import TextField
 from console.tui.widgets.styled_text import draw_line, draw_note
 
-INPUT_WIDTH = 15
-"""The width of a field with its margin, in columns; as in console.tcss."""
-
 
 class ParameterFields(Vertical):
     """First what the action changes, from its current values; then the other parameters."""
@@ -41,7 +38,7 @@ class ParameterFields(Vertical):
             with Horizontal(classes="field setting"):
                 yield TextBlock(fixed=True)
                 yield TextBlock(lambda _: [draw_note("now")], fixed=True)
-                yield TextBlock(lambda _: [draw_note(f"{'new':{INPUT_WIDTH}}possible")], fixed=True)
+                yield TextBlock(lambda _: [draw_note("new")], fixed=True)
         by_name = {parameter.name: parameter for parameter in self._action.parameters}
         for name, setting in self._settings.items():
             yield SettingField(by_name[name], setting, by_name[name].format_for_field(self._values.get(name, "")))
@@ -137,7 +134,10 @@ class ParameterFields(Vertical):
 
 
 class SettingField(Horizontal):
-    """One value: its name, the current value, a field for the new one, and what is possible."""
+    """One value: its name, the current value, a field for the new one, and a note on its limits.
+
+    Beside a complete plan, only the field with the focus has its note. So the notes are no column with a title.
+    """
 
     def __init__(self, parameter: Parameter, setting: CurrentParameterValue, typed: str = "") -> None:
         super().__init__(id=f"field-{parameter.name}", classes="field setting")
@@ -151,7 +151,7 @@ class SettingField(Horizontal):
         yield make_label(f" {self.parameter.name}")
         yield TextBlock(self._draw_current, id=f"now-{self.parameter.name}", fixed=True)
         yield self._input
-        yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True)
+        yield TextBlock(self._draw_allowed, id=f"says-{self.parameter.name}", fixed=True).add_class("note")
 
     def show(self, setting: CurrentParameterValue) -> None:
         """Show the current state; without a typed value, the field shows what the value will be."""

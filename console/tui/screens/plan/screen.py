@@ -59,8 +59,8 @@ class PlanScreen(Form[Run | None]):
 
     BINDINGS = make_bindings("plan")
     DEFAULT_CSS = """
-    PlanScreen #says-reason { visibility: hidden; }
-    PlanScreen .here > #says-reason { visibility: visible; }
+    PlanScreen .planned .note, PlanScreen #says-reason { visibility: hidden; }
+    PlanScreen .planned .here > .note, PlanScreen .here > #says-reason { visibility: visible; }
     PlanScreen .outdated { text-opacity: 50%; }
     """
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
@@ -274,6 +274,7 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
         self.query_one("#go", Button).display = can_start
         self._parameters.update_from_plan(self._shown.latest, self._shown.snapshot)
+        self._parameters.set_class(bool(self._parameters.missing_value_hint) and not self._blocker, "planned")
         self._arrange()
         self.query_one("#same").display = can_start
         self.query_one("#state").display = not can_start or bool(describe_risk(self._required))
