@@ -312,7 +312,7 @@ async def test_of_many_servers_only_those_that_differ_have_rows_until_a_filter_o
     async with opened(StillSession(crowd())) as pilot:
         table = pilot.app.screen.query_one("#app", Table)
         assert pilot.read_names("app") == ["app48", "app98"]
-        grid = pilot.read("grid").splitlines()
+        _, *grid = pilot.read("grid").splitlines()
         assert [line.split()[0] for line in grid] == ["rack-a", "rack-b", "rack-c"]
         assert "".join(grid).count("●") == 198
         assert "▼" in grid[1]

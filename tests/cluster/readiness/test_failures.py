@@ -87,9 +87,15 @@ def test_nothing_is_promised_without_a_virtual_address() -> None:
     assert list_exceptions(make_small_site()) == {"pw1": None, "pw2": None}
 
 
-@pytest.mark.parametrize("snapshot", [unknown(), begun(), primary_lost()])
+@pytest.mark.parametrize("snapshot", [unknown(), begun()])
 def test_nothing_is_promised_unless_the_site_is_seen_to_work(snapshot: Snapshot) -> None:
     assert {row.is_survived for row in predict_failures(snapshot)} == {None}
+
+
+def test_during_an_election_only_the_loss_of_its_voters_is_known() -> None:
+    results = {row.name: row.is_survived for row in predict_failures(primary_lost())}
+    assert {name for name, result in results.items() if result is False} == {"db2", "db3", "rack-b", "rack-c"}
+    assert True not in results.values()
 
 
 @pytest.mark.parametrize("fault", [{"blocked": "db2 db3"}, {"blocked": "db3"}, {"named": "db1"}])
