@@ -97,6 +97,8 @@ def _guide_through_form(step: TourStep, screen: Screen[Any]) -> str:
         return "This cannot run yet; the screen says why."
     if field:
         return INSTRUCTION_BY_FIELD.get(field, "Keep this value: press Enter.")
+    if getattr(screen, "dry_run_pending", False):
+        return "Wait for the dry run."
     if isinstance(focused, Button) and focused.id == "go":
         return "To run it, press Enter."
     return "To go to the next field or button, press Tab."

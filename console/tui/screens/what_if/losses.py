@@ -9,6 +9,7 @@ from textual.binding import BindingType
 from textual.content import Content
 
 from console.cluster.simulated_hosts import is_lab
+from console.cluster.text import shorten_middle
 from console.presentation.joined_readiness import JoinedRow
 from console.presentation.joined_tests import (
     Answer,
@@ -33,6 +34,8 @@ MARGINS_WIDTH = 6
 MIN_NAMES_WIDTH = 11
 MAX_NAMES_WIDTH = 48
 MIN_FAILURE_WIDTH = 30
+WRAPPING_LOSS = 10
+"""The characters of a line that its symbol and the wrapping usually take."""
 FOLDERS_PATTERN = re.compile(r"(?<![\w:/])/[\w./-]+/")
 
 
@@ -105,7 +108,7 @@ def _draw_answers(answers: Iterable[Answer], width: int, height: int) -> list[Co
 
 
 def _draw_answer(answer: Answer, width: int, height: int) -> list[Content]:
-    """A long quote loses its folders, and then its end, so that the advice stays visible."""
+    """A long quote loses its folders, and then its middle, so that the advice stays visible."""
     level, text, advice = answer
     symbol = SYMBOL_BY_STATUS_LEVEL[level]
     prefix = Cell(f" {symbol.text} ", symbol.style)
@@ -115,5 +118,6 @@ def _draw_answer(answer: Answer, width: int, height: int) -> list[Content]:
     room = max(1, height - len(advice_lines))
     lines = draw_paragraph(prefix, text, width, style).split("\n")
     if len(lines) > room:
-        lines = draw_paragraph(prefix, FOLDERS_PATTERN.sub("", text), width - 2, style).split("\n")
+        text = shorten_middle(FOLDERS_PATTERN.sub("", text), room * (width - WRAPPING_LOSS))
+        lines = draw_paragraph(prefix, text, width - 2, style).split("\n")
     return [*cut_lines(lines, room), *advice_lines]
