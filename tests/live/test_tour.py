@@ -20,7 +20,7 @@ from console.tui.tour import Tour
 from console.tui.tour_steps import LAST_INSTRUCTION
 from tests.tui.driver import drive, make_console
 
-pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(900)]
 
 KEY_NAMES = {"Enter": "enter", "Esc": "escape", "Tab": "tab"}
 NODES = ("lb1", "lb2", "app1", "app2", "app3", "db1", "db2", "db3")
@@ -88,8 +88,9 @@ async def test_the_tour_passes_through_the_main_actions_and_reverses_its_changes
         assert summarize(after) == before
         assert session.journal is not None
         runs = [run for run in reversed(list_past_changes(session.journal.read_records())) if run.has_begun]
-    actions = "drain ready resize resize add-secondary remove-member step-down start stop start"
-    assert [(run.action, run.outcome) for run in runs] == [(action, "done") for action in actions.split()]
+    actions = ["drain", "ready", "resize", "resize", "add-secondary", "remove-member", "step-down", "start"]
+    actions += ["runbook server-drill", "stop", "start"]
+    assert [(run.action, run.outcome) for run in runs] == [(action, "done") for action in actions]
     assert "took over" in reports[0]
     assert "would fail: configuration" in reports[-1]
     assert labs.read_traffic_report("lab", state_dir)["lost"] == 0
