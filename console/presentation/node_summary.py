@@ -186,6 +186,8 @@ def _list_size(node: Node, *, is_main_fact: bool) -> Iterator[Fact]:
     """The limits that `resize` changes; without them, what the host has."""
     if node.size and (limits := format_size(node.size)):
         yield Fact("size", [limits])
+    elif node.has_size_config and not node.size:
+        yield Fact("size", [Phrase(f"unknown: {node.size_read_error or 'not read yet'}", StatusLevel.QUIET)])
     elif node.cpus and node.memory_bytes:
         yield Fact("size", [f"its host has {pluralize(node.cpus, 'cpu')}, {format_bytes(node.memory_bytes)} of memory"])
     elif is_main_fact:

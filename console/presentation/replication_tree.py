@@ -22,7 +22,7 @@ def draw_replication_tree(replica_set: ReplicaSet) -> dict[str, str]:
     """The line or the source of each member, all of one width."""
     members = replica_set.members
     labels = _shorten_names([member.name for member in members])
-    width = 1 + max([2, *map(cell_len, labels.values())])
+    width = 1 + max([3, *map(cell_len, labels.values())])
     sources = list_sync_sources(replica_set)
     if len(set(sources.values())) > 1:
         texts = {name: SOURCE_MARK + labels[source] for name, source in sources.items()}

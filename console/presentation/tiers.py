@@ -193,7 +193,7 @@ def present_members(snapshot: Snapshot) -> TierTable:
     """Each member of the replica set: from whom it copies, its state, replication lag and oplog window."""
     tree = draw_replication_tree(snapshot.replica_set)
     columns = [
-        TierColumn(ShortForm("", lambda member: Phrase(tree.get(member.name, ""), StatusLevel.QUIET))),
+        TierColumn(ShortForm("from", lambda member: Phrase(tree.get(member.name, ""), StatusLevel.QUIET))),
         TierColumn(ShortForm("state", present_member_state), LongForm("state", _describe_member_state)),
         TierColumn(long=LongForm("health", _describe_health)),
         TierColumn(long=LongForm("votes", lambda member: str(member.votes))),
@@ -474,7 +474,9 @@ def _present_member_vote(is_known: bool, member: Member) -> Phrase:
 def _present_memory_limit(snapshot: Snapshot, member: Member) -> Phrase:
     """The memory that it may use: its own limit, or else that of its host."""
     node = snapshot.find_node(member.name)
-    memory_bytes = node and ((node.size and node.size.memory_bytes) or node.memory_bytes)
+    if node is None or (node.has_size_config and not node.size):
+        return NO_VALUE
+    memory_bytes = (node.size and node.size.memory_bytes) or node.memory_bytes
     return Phrase(format_bytes(memory_bytes), StatusLevel.QUIET) if memory_bytes else NO_VALUE
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from msgspec.structs import replace
 from textual.app import ComposeResult
 from textual.content import Content
+from textual.worker import WorkType
 
 from console.change.journal import RunState
 from console.change.takeover.transfer import read_shared_records
@@ -145,7 +146,8 @@ class HistoryScreen(ListView[HistoryEntry]):
     def _update(self) -> None:
         self._history.merge_sources()
         redraw_text_blocks(self, "since")
-        self.run_worker(self._history.read_journal)
+        work: WorkType[None] = self._history.read_journal
+        self.run_worker(work)
 
     def _fill_table(self) -> None:
         self.items = {entry.key: entry for entry in history.select_entries(self._history.entries, self._tab)}

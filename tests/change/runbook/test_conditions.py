@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.change.runbook.conditions import CONDITIONS, SAME_FILES_CONDITION, START_CONDITION, TARGET_CONDITIONS
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from console.presentation.plans import present_check
-from console.tui.screens.runbooks.stages import draw_progress
+from console.tui.screens.runbooks.stages import WAITING_CELL, ActiveStage, list_progress_rows
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
 from tests.cluster.pictures import calm
@@ -47,5 +47,8 @@ async def test_a_run_goes_on_after_the_warning(tmp_path: Path) -> None:
     [row] = (present_check(event.check, is_brief=True) for event in events if event.check)
     assert (run.progress.outcome, row.status.label) == ("done", "warning")
     assert "add [application]" in row.value
-    assert draw_progress(run.progress, None, 80)[0].plain.startswith(" ▲ not checked")
+    assert (
+        list_progress_rows(run.progress, {}, ActiveStage("", WAITING_CELL, lambda _: ""))[0].status.text
+        == "▲ not checked"
+    )
     assert (stage.status, stage.has_warnings) == ("ok", True)

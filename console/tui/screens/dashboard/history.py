@@ -8,6 +8,7 @@ from pathlib import Path
 from rich.cells import cell_len
 from textual.content import Content
 from textual.dom import DOMNode
+from textual.worker import WorkType
 
 from console.presentation.history import HistoryEntry
 from console.tui.feed import SnapshotFeed
@@ -54,7 +55,8 @@ class RecentHistory:
         if signs != self._signs or time.monotonic() - self._read_s >= READ_INTERVAL_S:
             self._signs = signs
             self._read_s = time.monotonic()
-            self._owner.run_worker(self._read)
+            work: WorkType[None] = self._read
+            self._owner.run_worker(work)
 
     def describe_last_change(self, node: str = "") -> str:
         """The time, operator and title of the newest change that has begun on this node, or on any; empty if none."""

@@ -30,6 +30,7 @@ from console.tui.screens.dashboard.layout import (
     compute_tier_heights,
     compute_tier_widths,
 )
+from console.tui.screens.dashboard.pace import make_redraw_key
 from console.tui.screens.dashboard.panels import (
     SERVER_GRID_TITLE,
     draw_server_grid,
@@ -70,8 +71,8 @@ class DashboardParts:
         self._essential_widths: dict[str, int] = {}
         self._heights: dict[str, int] = {}
         self._selection_state: object = None
-        self._selection_snapshot: Snapshot | None = None
-        """Both are what the panel of the selected node shows."""
+        """What the panel of the selected node depends on."""
+        self._redraw_key: object = None
 
     def make_header(self) -> Header:
         return Header(
@@ -102,8 +103,11 @@ class DashboardParts:
         return draw_verdict(self._feed, width, has_card=True)
 
     def fill_tables(self, snapshot: Snapshot) -> None:
-        for tier, make_table in TABLE_BUILDERS.items():
-            data = make_table(snapshot)
+        """The tiers follow every snapshot, and the hosts of a calm cluster only some."""
+        previous_key = self._redraw_key
+        self._redraw_key = make_redraw_key(self._feed)
+        for tier in TIERS if self._redraw_key == previous_key else TABLE_BUILDERS:
+            data = TABLE_BUILDERS[tier](snapshot)
             self._screen.query_one(f"#{tier}", Table).show(data)
             self._essential_widths[tier] = data.min_width
 
@@ -163,11 +167,10 @@ class DashboardParts:
         tier, name = selected
         height = self._heights["selection"] - self._border_height
         can_change = feed.connected and not feed.session.read_only
-        state = selected, height, can_change, self._history and self._history.revision
-        if state == self._selection_state and snapshot is self._selection_snapshot:
+        state = selected, height, can_change, self._history and self._history.revision, self._redraw_key
+        if state == self._selection_state:
             return
         self._selection_state = state
-        self._selection_snapshot = snapshot
         last_change = self._history.describe_last_change(name) if self._history else ""
         pauses = list_measured_pauses(snapshot, feed.tracker.incidents) if feed.tracker else []
         summary = summarize_node(snapshot, tier, name, last_change, pauses)

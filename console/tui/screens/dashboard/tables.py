@@ -44,7 +44,7 @@ MEMORY_LIMIT_COLUMN = Column("memory", 8, 8, align_right=True, priority=6)
 COLUMN_BY_TITLE = {
     column.title: column
     for column in (
-        Column(""),
+        Column("from"),
         Column("health", 9, 9),
         Column("status", 13, 13),
         Column("IP", 4),
@@ -110,8 +110,8 @@ def make_member_table(snapshot: Snapshot) -> TableData:
     title = f"REPLICA SET {snapshot.replica_set.name}".strip()
     empty_text = "no replica set configured" if snapshot.has_been_read else "loading…"
     data = _make_table(present_members(snapshot), title, count_votes(snapshot.replica_set), 10, empty_text)
-    tree_width = cell_len(data.rows[0].cells[1].text) if snapshot.replica_set.members else 1
-    return _replace_columns(data, Column("", tree_width, tree_width), MEMORY_LIMIT_COLUMN)
+    tree_width = cell_len(data.rows[0].cells[1].text) if snapshot.replica_set.members else len("from")
+    return _replace_columns(data, Column("from", tree_width, tree_width), MEMORY_LIMIT_COLUMN)
 
 
 def make_node_table(snapshot: Snapshot) -> TableData:
@@ -137,7 +137,9 @@ def _make_table(table: TierTable, title: str, summary: Phrase, name_width: int, 
     rows = LazyRows(names, lambda index: _make_row(table, nodes[index]))
     width = _choose_name_width(list(map(table.get_label, nodes)), name_width)
     data = TableData(title, make_cell(summary), (Column("name", width, width), *columns), rows, empty_text)
-    return replace(data, title_columns=2 if titles[0] else 3) if len(nodes) <= MAX_ROWS_BELOW_ONE_LINE else data
+    return (
+        replace(data, title_columns=3 if titles[0] == "from" else 2) if len(nodes) <= MAX_ROWS_BELOW_ONE_LINE else data
+    )
 
 
 def _choose_name_width(names: list[str], usual_limit: int) -> int:

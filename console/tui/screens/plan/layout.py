@@ -10,6 +10,7 @@ from console.change.values.plan import Plan
 from console.presentation.change_marks import ChangeMarks, predict_marks
 from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.layout import FRAME_HEIGHT, MIN_CHART_HEIGHT
+from console.tui.screens.dashboard.pace import make_redraw_key
 from console.tui.screens.dashboard.panels import draw_trends, make_chart_key
 from console.tui.screens.plan.tiers import ChangeTiers
 from console.tui.widgets import styles
@@ -30,6 +31,7 @@ class ChangeLayout(Vertical):
         self._marks = ChangeMarks()
         self._is_change_running = False
         self._predicted_for: object = None
+        self._redraw_key: object = None
         self._legend = TextBlock(self._draw_legend, id="expected", fixed=True)
         self._tiers = ChangeTiers()
         self._change = Vertical(id="change")
@@ -74,8 +76,14 @@ class ChangeLayout(Vertical):
         self._show_trends()
         return room
 
+    def follow_cluster(self) -> None:
+        """Like `show_cluster`, but not for every new rate of a calm cluster."""
+        if make_redraw_key(self._feed) != self._redraw_key:
+            self.show_cluster()
+
     def show_cluster(self) -> None:
         """Draw the newest states, with the same marks."""
+        self._redraw_key = make_redraw_key(self._feed)
         if self._feed.snapshot is not None:
             self._tiers.show(self._feed.snapshot, self._marks, is_running=self._is_change_running)
         self._change.set_class(self._tiers.is_side_by_side, "framed")

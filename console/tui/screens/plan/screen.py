@@ -246,7 +246,7 @@ class PlanScreen(Form[Run | None]):
             self._recheck()
         else:
             self._feed.session.keep_reading_for(self._shown.latest)
-            self._change_layout.show_cluster()
+            self._change_layout.follow_cluster()
             redraw_text_blocks(self, "title")
 
     def _submit(self) -> None:

@@ -11,10 +11,10 @@ from console.change.engine.run import Confirmation
 from console.change.planning.judgement import judge_operations
 from console.change.values.plan import Plan
 from console.cluster.findings.requirements import check_requirements
+from console.cluster.readiness.report import assess_readiness
 from console.cluster.snapshot import Admin, Severity
 from console.inspection.database_access import MAX_ASKED_SERVERS, choose_servers
 from console.session import Session
-from console.tui.screens.topology.tables import make_server_table
 from console.values.outcome import Outcome
 from tests.change.memory_session import memory_session
 from tests.change.refusals import refusal, warned
@@ -185,7 +185,7 @@ async def test_the_option_is_advised_only_where_it_is_missing_or_unknown(servers
     assert advice == {"Add `wait=yes` to the connection string on app1."}
 
 
-async def test_findings_and_topology_show_each_recent_fault(servers: Servers) -> None:
+async def test_findings_and_readiness_show_each_recent_fault(servers: Servers) -> None:
     servers.block("app1", "db3")
     servers.set_string("app2", "db1")
     servers.set_string("app3", "db1", "db2", missing_option="wait=yes")
@@ -196,7 +196,8 @@ async def test_findings_and_topology_show_each_recent_fault(servers: Servers) ->
         ("connection-string-one-member", Severity.WARNING, ("app2",)),
         ("connection-string-does-not-wait", Severity.INFO, ("app3",)),
     ]
-    assert [row.cells[-2].text for row in make_server_table(snapshot).rows] == ["▲ path", "▲ 1 host", "▲ option"]
+    rows = assess_readiness(snapshot).rows
+    assert {"app1", "app2"} <= {row.prediction.name for row in rows if any(test.is_fault for test in row.failure_tests)}
     later = replace(snapshot, inspections=tuple(replace(each, age_s=3600.0) for each in snapshot.inspections))
     assert not any(found.nodes for found in check_requirements(later))
 
