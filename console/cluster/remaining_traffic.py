@@ -93,7 +93,7 @@ def describe_remaining_requests(server: AppServer) -> str:
         return f"{name} {verb} requests {sticky}through {join_routes(bypasses)}. {fixes}"
     if is_sticky:
         counted = f", and did so in the last {RECENT_REQUEST_S:g} s" if seen else ""
-        return f"Sticky clients can still reach {name}{counted}. `maint {name}` moves them."
+        return f"Sticky clients can still reach {name}{counted}. To move them, run `maint {name}`."
     if not seen:
         return ""
     backends = join_names(f"{entry.backend} on {entry.balancer}" for entry in seen)

@@ -24,7 +24,7 @@ from console.cluster.snapshot.machines import (
     list_shared_machines,
 )
 from console.cluster.snapshot.outcomes import add_up
-from console.presentation.replication_tree import draw_replication_tree
+from console.presentation.replication_tree import draw_replication_tree, list_sync_sources
 from console.presentation.rows import Status, StatusLevel, format_number, format_value
 from console.presentation.states import (
     SPARE_NODE_STATUS,
@@ -192,6 +192,7 @@ def present_balancers(snapshot: Snapshot) -> TierTable:
 def present_members(snapshot: Snapshot) -> TierTable:
     """Each member of the replica set: from whom it copies, its state, replication lag and oplog window."""
     tree = draw_replication_tree(snapshot.replica_set)
+    sources = list_sync_sources(snapshot.replica_set)
     columns = [
         TierColumn(ShortForm("from", lambda member: Phrase(tree.get(member.name, ""), StatusLevel.QUIET))),
         TierColumn(ShortForm("state", present_member_state), LongForm("state", _describe_member_state)),
@@ -201,6 +202,9 @@ def present_members(snapshot: Snapshot) -> TierTable:
             _unless_spare("lag", _present_lag), LongForm("lag", lambda member: format_number(member.lag_s, "{:.0f} s"))
         ),
         TierColumn(_unless_spare("vote", partial(_present_member_vote, snapshot.replica_set.is_known))),
+        TierColumn(
+            _unless_spare("copies from", lambda member: Phrase(sources.get(member.name, ""), StatusLevel.QUIET))
+        ),
         TierColumn(_unless_spare("memory", partial(_present_memory_limit, snapshot))),
         TierColumn(_unless_spare("oplog", _present_oplog_window)),
         TierColumn(_unless_spare("domain", lambda member: Phrase(member.domain or "-", StatusLevel.QUIET))),

@@ -136,7 +136,9 @@ class Form(Screen[ScreenResultType]):
         self.set_focus(self._get_field("reason"))
 
 
-def draw_confirm_prompt(confirm_text: str | None) -> list[Content]:
+def draw_confirm_prompt(confirm_text: str | None, *, is_typed: bool = False) -> list[Content]:
+    if confirm_text is not None and is_typed:
+        return [draw_line(Cell("press Enter to run it", styles.CHANGING))]
     return [] if confirm_text is None else [draw_line(Cell(f"type {confirm_text}", styles.WARNING))]
 
 

@@ -174,7 +174,7 @@ def test_without_a_terminal_a_drain_also_reports_its_sticky_clients(tmp_path: Pa
 def test_the_last_json_line_of_a_drain_reports_its_sticky_clients(tmp_path: Path, memory: str) -> None:
     _, out, _ = watchkeeper(tmp_path, "run", "drain", "app2", "--reason=x", "--yes", "--json", "--cluster", memory)
     *earlier, last = (json.loads(line).get("note") for line in out.splitlines())
-    assert (set(earlier), last) == ({None}, "Sticky clients can still reach app2. `maint app2` moves them.")
+    assert (set(earlier), last) == ({None}, "Sticky clients can still reach app2. To move them, run `maint app2`.")
 
 
 @pytest.mark.thorough

@@ -165,7 +165,7 @@ async def test_the_result_of_a_drain_offers_to_move_the_sticky_clients(tmp_path:
         await pilot.press("R", "m")
         assert isinstance(pilot.app.screen, RunScreen)
         await finish(run, world)
-        await pilot.see("Sticky clients can still reach app2. maint app2 moves them. To plan that now: m")
+        await pilot.see("Sticky clients can still reach app2. To move them, run maint app2. To plan that now: m")
         await pilot.press("m")
         await pilot.see("Put app2 into maintenance")
         await pilot.until(lambda: pilot.app.screen.query_one("#go").display)

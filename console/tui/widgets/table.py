@@ -31,6 +31,7 @@ MARKED_ROW_SYMBOL = "*"
 CHANGED_ROW_SYMBOL = "~"
 PLANNED_ROW_SYMBOL = "►"
 HIGHLIGHT_DURATION_S = 5.0
+CHANGE_LEGEND = (Cell(CHANGED_ROW_SYMBOL, "$accent"), Cell(" just changed", styles.MUTED))
 
 
 class Table(ScrollView, can_focus=True):
@@ -78,6 +79,11 @@ class Table(ScrollView, can_focus=True):
     def marked_keys(self) -> tuple[str, ...]:
         """The names of the marked rows in table order, including rows that a filter hides."""
         return tuple(key for key in list_row_keys(self._data.rows) if key in self.marked_names)
+
+    @property
+    def has_changed_rows(self) -> bool:
+        """Whether a row is marked because it has just changed."""
+        return bool(self._highlight_timers)
 
     @property
     def full_height(self) -> int:
@@ -198,9 +204,12 @@ class Table(ScrollView, can_focus=True):
                     timer.stop()
                 remove = partial(self._remove_highlight, row.key)
                 self._highlight_timers[row.key] = self.set_timer(HIGHLIGHT_DURATION_S, remove)
+                self.border_subtitle = draw_line(*CHANGE_LEGEND)
 
     def _remove_highlight(self, key: str) -> None:
         self._highlight_timers.pop(key, None)
+        if not self._highlight_timers:
+            self.border_subtitle = None
         if key in (keys := list_row_keys(self._rows)):
             self._repaint(keys.index(key))
 

@@ -135,7 +135,7 @@ def test_a_new_configuration_is_reported() -> None:
 def test_new_and_resolved_findings_are_reported() -> None:
     says = (
         "app2 is draining on lb1 and lb2: 8 sessions left. "
-        "Sticky clients can still reach app2. `maint app2` moves them."
+        "Sticky clients can still reach app2. To move them, run `maint app2`."
     )
     assert lines(calm(), draining(), "finding") == [("finding", "cluster", "app2", None, "server-drained", says)]
     assert lines(draining(), calm(), "finding") == [

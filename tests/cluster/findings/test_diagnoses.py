@@ -335,7 +335,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "info",
             "app2",
             "app2 is draining on lb1 and lb2: 8 sessions left. Sticky clients can still reach app2. "
-            "`maint app2` moves them.",
+            "To move them, run `maint app2`.",
         ),
     ),
     (

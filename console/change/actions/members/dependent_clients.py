@@ -5,7 +5,11 @@ They come and go, so they are only warnings, and no part of the steps or of the 
 
 from collections.abc import Iterator, Sequence
 
-from console.change.operations.members.long_writes import find_step_down, make_client_warning
+from console.change.operations.members.long_writes import (
+    find_step_down,
+    make_client_warning,
+    make_unchecked_client_warning,
+)
 from console.change.operations.members.operations import Reconfigure
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.snapshot import Snapshot
@@ -39,7 +43,7 @@ def check_dependent_clients(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
         problem = inspection.problem or found.comparison_problem
         if problem and all(check.actual != f"not checked: {problem}" for check in plan.checks):  # one cause, once
             subject = "long reads and direct clients" if inspection.problem else "direct clients"
-            yield make_client_warning(f"{subject} of {member.name}", f"not checked: {problem}")
+            yield make_unchecked_client_warning(f"{subject} of {member.name}", problem)
 
 
 def _list_leaving_nodes(steps: Sequence[Step]) -> list[str]:

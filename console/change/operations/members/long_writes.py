@@ -154,6 +154,11 @@ def describe_cut_off(writes: Sequence[OpenWrite]) -> str:
     return f"The step-down cut off {'. It also cut off '.join(parts)}"
 
 
+def make_unchecked_client_warning(name: str, problem: str) -> Check:
+    """Nothing was compared, so nothing is named as expected."""
+    return Check(name=name, ok=False, actual=f"not checked: {problem}", expected="", is_warning_only=True)
+
+
 def make_client_warning(name: str, found: str, fix: str = "") -> Check:
     return Check(name=name, ok=False, actual=found, expected=Abridged("none"), fix=fix, is_warning_only=True)
 

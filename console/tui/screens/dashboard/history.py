@@ -20,7 +20,7 @@ from console.values.times import format_time
 
 READ_INTERVAL_S = 10.0
 """How often the sources are read without a sign of a change: another process may have written to the journal."""
-MAX_TITLE_SHARE = 0.6
+MAX_TITLE_SHARE = 0.4
 """Of the width, if the results need the rest."""
 
 

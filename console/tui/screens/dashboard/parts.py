@@ -46,8 +46,8 @@ from console.tui.screens.verdict import draw_verdict
 from console.tui.view import NodesView, get_navigator
 from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.panel import Panel, PanelContent
-from console.tui.widgets.styled_text import Cell, make_key_hint
-from console.tui.widgets.table import Table
+from console.tui.widgets.styled_text import Cell, draw_line, make_key_hint
+from console.tui.widgets.table import CHANGE_LEGEND, Table
 
 if TYPE_CHECKING:
     from console.tui.runbook_driver import RunbookDriver
@@ -264,4 +264,15 @@ class DashboardParts:
                 screen.query_one(f"#{name}", Panel).set_content(draw, cache_key)
         last_change = history.describe_last_change() if history and not heights["events"] else ""
         key = self._get_key("view.timeline")
-        screen.query_one("#incident", TextBlock).show(lambda width: draw_recent_past(feed, width, key, last_change))
+        has_marks = not wide and any(screen.query_one(f"#{tier}", Table).has_changed_rows for tier in TIERS)
+
+        def draw_third_line(width: int) -> list[Content]:
+            """Tables without a frame have no room to explain their mark."""
+            if not has_marks:
+                return draw_recent_past(feed, width, key, last_change)
+            legend = draw_line(" ", *CHANGE_LEGEND, " ")
+            room = width - legend.cell_length
+            past = next(iter(draw_recent_past(feed, room, key, last_change)), Content(""))
+            return [past.truncate(room, ellipsis=True, pad=True) + legend]
+
+        screen.query_one("#incident", TextBlock).show(draw_third_line)

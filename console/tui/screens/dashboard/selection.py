@@ -35,17 +35,17 @@ def draw_summary(summary: NodeSummary, width: int, height: int) -> list[Content]
 
 
 def draw_action_keys(snapshot: Snapshot, selected: str, keymap: Keymap, width: int) -> Content:
-    """The main actions that have a target; they name it if there is room."""
-    lines = (draw_line(*_list_keys(snapshot, selected, keymap, is_named=is_named)) for is_named in (True, False))
+    """The main actions that have a target. Those for the replica set name theirs if there is room."""
+    forms = (("step-down", "add-secondary"), ("step-down",), ())
+    lines = (draw_line(*_list_keys(snapshot, selected, keymap, named)) for named in forms)
     return next((line for line in lines if line.cell_length <= width), Content(""))
 
 
-def _list_keys(snapshot: Snapshot, selected: str, keymap: Keymap, *, is_named: bool) -> Iterator[Cell]:
+def _list_keys(snapshot: Snapshot, selected: str, keymap: Keymap, named: Sequence[str]) -> Iterator[Cell]:
     for name in MAIN_ACTIONS:
         choice = choose_main_action(snapshot, name, selected)
         if not choice.problem and (key := keymap.get_main_key(COMMANDS_BY_ID[f"dashboard.{name}"])):
-            names_other_node = is_named and choice.target not in ("", selected)
-            yield from make_key_hint(key, f"{choice.label} {choice.target}" if names_other_node else choice.label)
+            yield from make_key_hint(key, f"{choice.label} {choice.target}".strip() if name in named else choice.label)
 
 
 def _draw_fact(fact: Fact, label_width: int, width: int) -> list[Content]:

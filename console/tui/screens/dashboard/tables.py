@@ -58,6 +58,7 @@ COLUMN_BY_TITLE = {
         Column("state", 12, 12),
         Column("lag", 6, 6, align_right=True, priority=8),
         Column("vote", 7, 7, align_right=True, priority=8),
+        Column("copies from", 11, 11, priority=5),
         Column("version", 7, 7, priority=2),
         Column("oplog", 6, 6, align_right=True, priority=4),
         Column("host", 9),

@@ -183,7 +183,7 @@ class PlanScreen(Form[Run | None]):
     @property
     def incomplete_fields(self) -> list[Input]:
         """The fields that must be filled in before the plan can start."""
-        if self._blocker:
+        if self._blocker not in (None, Blocker.WAITING):
             return self._parameters.setting_inputs if self._needs_value else []
         reason = self._get_field("reason")
         confirm = self._get_field("confirm")
@@ -253,6 +253,8 @@ class PlanScreen(Form[Run | None]):
         self._shown.recheck()
         if self._started or self._blocker or self._shown.stale_reason or not is_terminal_large_enough(self.app.size):
             self._show()  # it says what prevents the start
+            if self._blocker is Blocker.WAITING:  # that can pass before it is read
+                self.notify("Enter ignored: the plan was waiting for fresh data. Press Enter again.", markup=False)
             return
         if not self._reason.strip():
             self.ask_for_reason()
@@ -279,7 +281,8 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#same").display = can_start
         self.query_one("#state").display = not can_start or bool(describe_risk(self._required))
         self.query_one("#text").set_class(self._shown.is_outdated, "outdated")
-        self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
+        is_typed = can_start and self._required.accepts(self.query_one(ConfirmInput).value)
+        self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text, is_typed=is_typed))
         redraw_text_blocks(self, "title", "text", "state", "same")
         if can_start and (self.focused is None or not (self._can_start or isinstance(self.focused, Input))):
             self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))

@@ -102,8 +102,7 @@ def _list_keys(key: str, stage: StageTable, target: str) -> list[str]:
 def _make_row(number: str, name: str, keys: Sequence[str], progress: RunbookProgress, active: ActiveStage) -> StageRow:
     is_current = active.key in keys
     if is_current and not progress.is_stage_completed(active.key):
-        position = f"{keys.index(active.key) + 1} of {len(keys)}" if len(keys) > 1 else ""
-        status = _add_remark(active.status, position) if active.status == BEGUN_CELL else active.status
+        status = active.status
     else:
         status = _summarize_outcomes(keys, progress, active)
     return StageRow(number, name, status, is_current)
@@ -116,8 +115,7 @@ def _summarize_outcomes(keys: Sequence[str], progress: RunbookProgress, active: 
         return OMITTED_CELL
     outcomes = [progress.stage_outcomes.get(key, "") for key in needed]
     if not all(outcomes):
-        done = sum(map(progress.is_stage_completed, keys))
-        return _add_remark(BEGUN_CELL, f"{done} of {len(keys)}") if done else WAITING_CELL
+        return BEGUN_CELL if any(map(progress.is_stage_completed, keys)) else WAITING_CELL
     if other := next((outcome for outcome in outcomes if outcome != "done"), ""):
         return STAGE_OUTCOME_CELLS.get(other, Cell(f"■ {other}", styles.DOWN))
     if progress.warned_stages.intersection(needed):
