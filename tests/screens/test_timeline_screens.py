@@ -52,7 +52,7 @@ async def test_the_timeline_is_as_approved(name: str, as_approved: Gallery, tmp_
         await pilot.press("3")
         screen = pilot.app.screen
         assert isinstance(screen, HistoryScreen)
-        while screen._problem == "reading the journal…" and not isinstance(kept, SlowJournal):
+        while screen._history.problem == "reading the journal…" and not isinstance(kept, SlowJournal):
             await pilot.pause(0.02)
         screen.query_one("#records", Table).cursor = 0
         await pilot.press(*keys)

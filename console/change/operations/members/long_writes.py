@@ -134,7 +134,7 @@ def warn_of_long_writes(snapshot: Snapshot, plan: Plan) -> Plan:
         return plan
     inspection = snapshot.get_inspection(LongWritesQuestion(step_down.address))
     if inspection.has_failed:
-        check = make_client_warning(f"long writes on {primary.name}", f"not checked: {inspection.problem}")
+        check = make_unchecked_client_warning(f"long writes on {primary.name}", inspection.problem)
         return replace(plan, checks=(*plan.checks, check))
     writes = inspection.long_writes.writes if inspection.long_writes else ()
     checks = (
