@@ -97,6 +97,8 @@ def test_pages_for_developers_are_shown_but_not_searched() -> None:
         pytest.param("our users get a 502", "find-the-cause/clients-get-502-503-or-504", id="symptom"),
         pytest.param("add a third web server", "add-a-node/add-an-application-server", id="task"),
         pytest.param("does it install an agent", "security/what-runs-on-the-hosts-and-how-often", id="question"),
+        pytest.param("where is the config file", "cluster-file/where-the-file-is", id="path"),
+        pytest.param("host key changed", "connect-through-ssh/a-host-key-has-changed", id="error"),
         pytest.param("vip", "move-address", id="words of the finder"),
         pytest.param("member-laggign", "member-lagging", id="misspelt name"),
         pytest.param("set up a webhok", "recording/webhook", id="misspelt word"),
