@@ -89,7 +89,7 @@ def _make_title(name: str, part: Part | None, node: Node | None) -> str:
 
 def _list_problems(part: Part) -> Iterator[Fact]:
     if part.health is not Health.UP:
-        yield Fact("health", [STATUS_BY_HEALTH[part.health], part.reason])
+        yield Fact("health", [STATUS_BY_HEALTH[part.health], part.reason and f" {part.reason}"])
     elif part.age_s is not None and is_stale(part):
         yield Fact("last seen", [Phrase(format_age(part.age_s), StatusLevel.UNKNOWN)])
 
@@ -118,8 +118,10 @@ def _list_backends_of_server(snapshot: Snapshot, server: AppServer) -> Iterator[
         states = [
             value for entry in own for value in (Phrase(entry.balancer, StatusLevel.QUIET), _present_state(entry))
         ]
-        weights = "" if all(entry.is_assumed for entry in own) else _format_weights(own)
-        yield Fact(f"backend {backend}", [*states, weights, *_list_share(snapshot, own)])
+        if all(entry.is_assumed for entry in own):  # the backends of a load balancer that is not managed are unknown
+            yield Fact("balancer", states)
+        else:
+            yield Fact(f"backend {backend}", [*states, _format_weights(own), *_list_share(snapshot, own)])
     if len(backends) > MAX_BACKENDS:
         yield Fact("", [f"and {join_names(name for name, _ in backends[MAX_BACKENDS:])}"])
     if not backends:
@@ -191,7 +193,7 @@ def _list_size(node: Node, *, is_main_fact: bool) -> Iterator[Fact]:
     elif node.cpus and node.memory_bytes:
         yield Fact("size", [f"its host has {pluralize(node.cpus, 'cpu')}, {format_bytes(node.memory_bytes)} of memory"])
     elif is_main_fact:
-        yield Fact("size", [Phrase("unknown", StatusLevel.QUIET), node.size_read_error or node.reason])
+        yield Fact("size", [Phrase(f"unknown: {node.reason}" if node.reason else "unknown", StatusLevel.QUIET)])
 
 
 def _list_replication(snapshot: Snapshot, member: Member) -> Iterator[Fact]:

@@ -386,11 +386,10 @@ def _describe_unmanaged(balancer: Balancer) -> Phrase:
     return Phrase(UNMANAGED_STATUS.label) if balancer.health is Health.UP else _describe_health(balancer)
 
 
-def find_common_backends(snapshot: Snapshot) -> str:
-    """`app, web` if every server in use is in the same backends; otherwise empty. A server in a change is ignored."""
-    groups = (group[0] for group in group_by_state(snapshot.app_servers))
-    texts = {_present_backends(s).text for s in groups if s.entries and not snapshot.is_being_changed(s.name)}
-    return texts.pop() if len(texts) == 1 else ""
+def list_backend_sets(snapshot: Snapshot) -> set[str]:
+    """Each combination of backends that a server is in, such as `app, web`. A server in a change is ignored."""
+    servers = (group[0] for group in group_by_state(snapshot.app_servers))
+    return {_present_backends(s).text for s in servers if s.entries and not snapshot.is_being_changed(s.name)}
 
 
 def _present_backends(server: AppServer) -> Phrase:

@@ -14,7 +14,7 @@ from console.tui.screens.dashboard.layout import TIERS, compute_panel_heights, c
 from console.tui.tour import Tour
 from console.tui.widgets.table import Table
 from tests.cluster.faults import FAULTS, electing, healthy, taken_over
-from tests.cluster.pictures import calm, draining, with_member, with_server, with_spares
+from tests.cluster.pictures import begun, calm, draining, with_member, with_server, with_spares
 from tests.cluster.situations import one_member_left
 from tests.tui.driver import Driver, drive
 from tests.tui.fakes import StillSession, console_on
@@ -103,6 +103,11 @@ async def test_long_names_and_four_load_balancers_cut_off_no_essential_column(si
         row = " ".join(pilot.read_rows("app")[0].replace("app, web", "").split())
         assert "passwork-app1 ● up ready ready absent absent 80 0 % 41" in row
         assert pilot.read_names("replica_set") == ["db1", "db2", "db3"]
+
+
+async def test_the_tiers_have_their_places_before_anything_is_read() -> None:
+    async with drive(console_on(StillSession(begun())), (120, 40)) as pilot:
+        assert pilot.app.screen.query_one("#tiers").has_class("side-by-side")
 
 
 @pytest.mark.parametrize(("wide", "is_beside"), [(True, True), (True, False), (False, False)])

@@ -126,7 +126,7 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
         table = self.query_one(Table)
         self.items = {str(number): test for number, test in enumerate(self._tests)}
         at_top = table.cursor == 0
-        table.show(TableData("CONNECTIONS", self._summarize(), COLUMNS, self._make_rows(), "starting…"))
+        self.show_table(TableData("CONNECTIONS", self._summarize(), COLUMNS, self._make_rows(), "starting…"))
         if at_top:  # no other row was selected: stay on the worst
             table.cursor = 0
         redraw_text_blocks(self, "standing")

@@ -35,7 +35,7 @@ class ColumnLayout:
             widths[data.title_columns - 1] += max(
                 0, title_width - sum(widths[n] + 1 for n in range(data.title_columns))
             )
-        shown = list(widths)
+        shown = [n for n in widths if title_width or not columns[n].replaces_covered_heading]
         self.gap = 2 if sum(widths[n] + 2 for n in shown if columns[n].priority > MAX_OPTIONAL_PRIORITY) <= room else 1
         while len(shown) > 1 and sum(widths[n] + self.gap for n in shown) - self.gap > room:
             shown.remove(min(shown, key=lambda n: (columns[n].priority, -n)))

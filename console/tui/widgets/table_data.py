@@ -35,6 +35,8 @@ class Column(Immutable):
     """Whether the column takes the remaining width."""
     max_share: float = 1.0
     """Of the table's width: a long text is cut, so that the other columns keep their room."""
+    replaces_covered_heading: bool = False
+    """Whether it is shown only while the title of the table covers the heading of a column with the same facts."""
 
     @property
     def highlights_changes(self) -> bool:

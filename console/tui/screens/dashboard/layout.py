@@ -9,7 +9,8 @@ FIXED_LINES = 4
 """Header, verdict, the recent incident, and the keys."""
 FRAME_HEIGHT = 2
 MIN_TITLE_WIDTHS = {"balancer": 27, "replica_set": 36}
-SESSIONS_WIDTH = 6
+FURTHER_SERVER_COLUMNS_WIDTH = 12
+"""The response time and the sessions get free room first."""
 MIN_CHART_HEIGHT = 4
 MIN_WIDTH_FOR_HOSTS_BESIDE_HISTORY = 180
 MIN_SELECTION_HEIGHT = 5
@@ -33,7 +34,7 @@ def compute_tier_widths(width: int, essential: Mapping[str, int]) -> dict[str, i
     free = width - sum(widths.values())
     if free < 0:
         return {}
-    widths["app"] += min(free, SESSIONS_WIDTH)
+    widths["app"] += min(free, FURTHER_SERVER_COLUMNS_WIDTH)
     free = width - sum(widths.values())
     widths["balancer"] += free // 10
     widths["replica_set"] += free // 2

@@ -17,8 +17,8 @@ from console.presentation.tiers import (
     TableValue,
     TierTable,
     Usage,
-    find_common_backends,
     is_stale,
+    list_backend_sets,
     present_balancers,
     present_hosts,
     present_members,
@@ -50,15 +50,15 @@ COLUMN_BY_TITLE = {
         Column("IP", 4),
         Column("req/s", 5, 5, align_right=True, priority=8),
         Column("err", 5, 5, align_right=True, priority=8),
-        Column("ms", 5, 5, align_right=True, priority=8),
-        Column("check", 5, 5, align_right=True, priority=8),
+        Column("ms", 5, 5, align_right=True, priority=7),
+        Column("check", 5, 5, align_right=True, priority=7),
         Column("sess", 4, 4, align_right=True, priority=5),
         Column("wgt", align_right=True, priority=6),
         Column("traffic", USAGE_METER_WIDTH, align_right=True, priority=2),
         Column("state", 12, 12),
         Column("lag", 6, 6, align_right=True, priority=8),
         Column("vote", 7, 7, align_right=True, priority=8),
-        Column("copies from", 11, 11, priority=5),
+        Column("copies from", 11, 11, priority=5, replaces_covered_heading=True),
         Column("version", 7, 7, priority=2),
         Column("oplog", 6, 6, align_right=True, priority=4),
         Column("host", 9),
@@ -88,11 +88,12 @@ def make_server_table(snapshot: Snapshot) -> TableData:
 
 def _name_backends(data: TableData, snapshot: Snapshot) -> TableData:
     """Backends that all servers share are named in the frame, so their column is needed only without one."""
-    common = find_common_backends(snapshot) if snapshot.managed_balancers else ""
+    sets = list_backend_sets(snapshot) if snapshot.managed_balancers else set()
+    common = min(sets) if len(sets) == 1 else ""
     names = {name for balancer in snapshot.balancers for name in balancer.backend_names}
     names.update(entry.backend for group in group_by_state(snapshot.app_servers) for entry in group[0].entries)
     width = min(MAX_BACKENDS_WIDTH, max(len(BACKENDS_TITLE), cell_len(common or ", ".join(names))))
-    backends = Column(BACKENDS_TITLE, width, width, priority=7 if common or not names else 9)
+    backends = Column(BACKENDS_TITLE, width, width, priority=9 if len(sets) > 1 else 6)
     return replace(_replace_columns(data, backends), frame_note=common and f"in {common}")
 
 
