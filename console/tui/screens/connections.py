@@ -130,7 +130,6 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
         if at_top:  # no other row was selected: stay on the worst
             table.cursor = 0
         redraw_text_blocks(self, "standing")
-        self.on_table_cursor_moved()
 
     def _make_rows(self) -> tuple[Row, ...]:
         """Failures first, then tests in progress, then the rest; grouped by host or member."""

@@ -14,7 +14,7 @@ from console.presentation.history import HistoryEntry
 from console.tui.feed import SnapshotFeed
 from console.tui.live_history import LiveHistory, mark_entry
 from console.tui.widgets import styles
-from console.tui.widgets.styled_text import Cell, draw_line, draw_note, draw_warning
+from console.tui.widgets.styled_text import Cell, cut_lines, draw_line, draw_note, draw_paragraph, draw_warning
 from console.values.outcome import Outcome
 from console.values.times import format_time
 
@@ -68,7 +68,7 @@ class RecentHistory:
         return text if entry.change.outcome is Outcome.DONE else f"{text}: {entry.result}"
 
     def draw(self, width: int, height: int) -> list[Content]:
-        """One line for each entry: time, symbol, who did what and why, and the result."""
+        """Time, symbol, who did what and why, and the result. An event is wrapped with the lines that are left."""
         problem = draw_warning(self._history.problem, width).split("\n")[:1] if self._history.has_failed else []
         entries = self._list_entries()[: height - len(problem)]
         if not entries:
@@ -77,15 +77,21 @@ class RecentHistory:
         time_width = max(map(len, times))
         room = width - time_width - 7
         longest_result = max(cell_len(entry.result) for entry in entries)
-        longest_title = max(cell_len(entry.title) for entry in entries)
+        longest_title = max((cell_len(entry.title) for entry in entries if entry.result), default=0)
         title_width = min(longest_title, max(int(room * MAX_TITLE_SHARE), room - longest_result))
+        free = height - len(problem) - len(entries)
         lines = []
         for at, entry in zip(times, entries, strict=True):
             mark, result = mark_entry(entry)
-            title = draw_line(Cell(entry.title, styles.BOLD if entry.is_incident else ""))
-            line = draw_line(Cell(f" {at:>{time_width}} ", styles.MUTED), mark, " ")
-            line += title.truncate(title_width if result.text else room, ellipsis=True, pad=True)
-            lines.append((line + draw_line("  ", result)).truncate(width, ellipsis=True))
+            prefix = Cell(f" {at:>{time_width}} ", styles.MUTED), mark, Cell(" ")
+            style = styles.BOLD if entry.is_incident else ""
+            if result.text:
+                title = draw_line(Cell(entry.title, style)).truncate(title_width, ellipsis=True, pad=True)
+                lines.append((draw_line(*prefix) + title + draw_line("  ", result)).truncate(width, ellipsis=True))
+            else:
+                wrapped = cut_lines(draw_paragraph(prefix, entry.title, width - 2, style).split("\n"), 1 + free)
+                free -= len(wrapped) - 1
+                lines += wrapped
         return [*lines, *problem]
 
     async def _read(self) -> None:
