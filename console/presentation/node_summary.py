@@ -189,7 +189,9 @@ def _list_size(node: Node, *, is_main_fact: bool) -> Iterator[Fact]:
     if node.size and (limits := format_size(node.size)):
         yield Fact("size", [limits])
     elif node.has_size_config and not node.size:
-        yield Fact("size", [Phrase(f"unknown: {node.size_read_error or 'not read yet'}", StatusLevel.QUIET)])
+        is_read = node.size_reading_age_s is not None
+        text = f"unknown: {node.size_read_error}" if is_read else "not read yet"
+        yield Fact("size", [Phrase(text, StatusLevel.QUIET)])
     elif node.cpus and node.memory_bytes:
         yield Fact("size", [f"its host has {pluralize(node.cpus, 'cpu')}, {format_bytes(node.memory_bytes)} of memory"])
     elif is_main_fact:

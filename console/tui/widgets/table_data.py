@@ -35,13 +35,16 @@ class Column(Immutable):
     """Whether the column takes the remaining width."""
     max_share: float = 1.0
     """Of the table's width: a long text is cut, so that the other columns keep their room."""
+    is_drawing: bool = False
+    """Whether its cells are parts of one picture, which change when another row does."""
     replaces_covered_heading: bool = False
     """Whether it is shown only while the title of the table covers the heading of a column with the same facts."""
 
     @property
     def highlights_changes(self) -> bool:
-        """Whether a new value means an event; numbers and ages change all the time, and a drawing has no title."""
-        return bool(self.title) and not self.align_right and not self.expands
+        """Whether a new value means an event; numbers and ages change all the time."""
+        is_own_text = bool(self.title) and not (self.is_drawing or self.replaces_covered_heading)
+        return is_own_text and not self.align_right and not self.expands
 
 
 class Row(Immutable):

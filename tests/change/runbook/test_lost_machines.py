@@ -76,6 +76,8 @@ async def test_the_form_of_replace_member_reads_a_new_host(tmp_path: Path) -> No
         await screens.press("enter")
         await screens.see("not in the cluster file")
         await screens.confirm()
+        await screens.see("add the new member safe")
+        await screens.press("ctrl+e")
         await screens.see("Add db4 to the replica set")
         await screens.press("escape")
         assert not session.reloader.new_nodes

@@ -113,7 +113,7 @@ def make_member_table(snapshot: Snapshot) -> TableData:
     empty_text = "no replica set configured" if snapshot.has_been_read else "loading…"
     data = _make_table(present_members(snapshot), title, count_votes(snapshot.replica_set), 10, empty_text)
     tree_width = cell_len(data.rows[0].cells[1].text) if snapshot.replica_set.members else len("from")
-    return _replace_columns(data, Column("from", tree_width, tree_width), MEMORY_LIMIT_COLUMN)
+    return _replace_columns(data, Column("from", tree_width, tree_width, is_drawing=True), MEMORY_LIMIT_COLUMN)
 
 
 def make_node_table(snapshot: Snapshot) -> TableData:
