@@ -311,6 +311,8 @@ def _kept(name: str, snapshot: Snapshot) -> Journal:
         return FixedJournal()
     if name == "quit-with-changes":
         return left_drained(snapshot.cluster)
+    if name.startswith("dashboard-") and name != "dashboard-marked":
+        return FixedJournal(*(record for record in journal().read_records() if record.run_id == "0123abcd"))
     return interrupted(snapshot.cluster) if name.startswith("unfinished") else journal()
 
 
