@@ -4,11 +4,15 @@ import asyncio
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from console.change.runbook import Runbook
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.session import Session
 from tests.change.memory_session import memory_session
+from tests.cluster.pictures import calm
+from tests.tui.driver import drive
+from tests.tui.fakes import StillSession, console_on
 from tests.tui.test_runbook_driver import opened
 
 pytestmark = pytest.mark.thorough
@@ -43,3 +47,18 @@ async def test_an_old_console_makes_the_same_dry_run_as_a_new_one(tmp_path: Path
             expected = await list_refusals(new)
         assert expected
         assert await list_refusals(old) == expected
+
+
+@pytest.mark.virtual_time
+async def test_a_refused_node_is_accepted_without_a_key_once_it_is_available() -> None:
+    complete = calm()
+    others = tuple(node for node in complete.nodes if node.name != "db3")
+    members = replace(complete.replica_set, members=complete.replica_set.members[:2])
+    session = StillSession(replace(complete, nodes=others, replica_set=members))
+    async with drive(console_on(session)) as pilot:
+        await pilot.app.navigator.run_command("runbook rolling-restart")
+        await pilot.press("ctrl+o", *"db3")
+        await pilot.see("no available node 'db3'")
+        session.picture = complete
+        pilot.app.feed.publish(complete)
+        await pilot.until(lambda: "no available node" not in pilot.words)

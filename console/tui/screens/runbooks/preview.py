@@ -124,7 +124,7 @@ class RunbookPreviewScreen(Form[None]):
             self.query_one(f"#field-{parameter.name}").display = not self._is_option(parameter)
         self.screen_layout_refresh_signal.subscribe(self, lambda _: self.query_one(KeyBar).redraw())
         self.action_reload()
-        self._feed.change_signal.subscribe(self, lambda _: self._show_cluster())
+        self._feed.change_signal.subscribe(self, lambda _: self._follow_cluster())
         self.set_interval(DRY_RUN_RETRY_INTERVAL_S, self._retry_dry_run)
         if self._refusal:
             return
@@ -238,7 +238,7 @@ class RunbookPreviewScreen(Form[None]):
 
     def action_reload(self) -> None:
         """Repeat the dry run on the current state of the cluster."""
-        self._errors = {p.name: error for p in self._runbook.table.parameters if (error := self._find_error(p))}
+        self._errors = self._find_errors()
         self._dry_stages = None
         self._machine_rows = []
         self._dry_run_error = ""
@@ -253,6 +253,16 @@ class RunbookPreviewScreen(Form[None]):
             return
         if self._early_stop and not self.query_one(ConfirmInput).value and not self.start_requested:
             self.run_worker(self._do_dry_run(), group="dry", exclusive=True)
+
+    def _follow_cluster(self) -> None:
+        """A value can become valid without a key, as when its node answers again."""
+        if self._errors and self._find_errors() != self._errors:
+            self.action_reload()
+        else:
+            self._show_cluster()
+
+    def _find_errors(self) -> dict[str, str]:
+        return {p.name: error for p in self._runbook.table.parameters if (error := self._find_error(p))}
 
     def _find_error(self, parameter: ParameterTable) -> str:
         """What is wrong with the value of a field; empty when it is valid."""
