@@ -103,8 +103,7 @@ class StopInspector:
     def _describe_listener(self, snapshot: Snapshot, node: Node) -> NodeProcess:
         neighbours = (other for other in snapshot.nodes if other is not node and is_same_machine(node, other))
         others = {port: other.name for other in neighbours for port in _list_ports(snapshot, other.name)}
-        ports = _list_ports(snapshot, node.name)
-        return NodeProcess(node=node.name, ports=ports, neighbour_by_port=others, address=node.address)
+        return NodeProcess(node=node.name, ports=_list_ports(snapshot, node.name), neighbour_by_port=others)
 
 
 def _require_node(snapshot: Snapshot, name: str) -> Node:

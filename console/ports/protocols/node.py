@@ -119,8 +119,6 @@ class NodeProcess(Immutable, kw_only=True):
     """The ports at which the node is used; filled in by the console."""
     neighbour_by_port: Mapping[int, str] = field(default_factory=dict)
     """The other nodes on its host; filled in by the console."""
-    address: str = ""
-    """The address of the node in the cluster file; filled in by the console."""
 
 
 @runtime_checkable

@@ -126,11 +126,6 @@ async def _compare_ports(
     ports = scope.published_ports | {listener.port for listener in inside}
     if own := (ports & process.ports) - {listener.port for listener in outside}:
         return Verification(True, f"{scope.label} listens on port {min(own)}")
-    # A socket for one address gets its clients, even if another one listens on all addresses.
-    unshared = process.ports - process.neighbour_by_port.keys()
-    bound = [each.port for each in inside if each.ip == process.address and each.port in unshared]
-    if bound and all(each.ip != process.address for each in outside):
-        return Verification(True, f"{scope.label} listens on {process.address}:{min(bound)}")
     if shared := ports & process.ports:
         fix = f"check on its host that {scope.label} runs {process.node}; otherwise another program would be stopped"
         return Verification(None, f"other processes also use port {min(shared)}", fix)

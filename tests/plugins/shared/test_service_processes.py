@@ -79,20 +79,6 @@ async def test_a_port_that_is_also_used_at_another_address_decides_nothing(progr
     assert result.detail.startswith("other processes also use port")
 
 
-@pytest.mark.parametrize(
-    ("address", "has_neighbour", "is_passed"),
-    [("127.0.0.1", False, True), ("127.0.0.2", False, None), ("127.0.0.1", True, None)],
-)
-async def test_a_socket_for_the_address_of_the_node_decides_unless_a_neighbour_has_that_port(
-    programs: list[Program], address: str, has_neighbour: bool, is_passed: bool | None
-) -> None:
-    own, port = programs[0]
-    neighbours = {port: "app2"} if has_neighbour else {}
-    process = NodeProcess(node="app1", ports=frozenset({port}), address=address, neighbour_by_port=neighbours)
-    with socket.create_server(("127.0.0.2", port)):
-        assert (await make_service(own).verify_process(process)).is_passed is is_passed
-
-
 async def test_a_command_that_prints_no_process_id_decides_nothing() -> None:
     with pytest.raises(Refused, match="printed no process ID"):
         await make_service("none").verify_process(NodeProcess(node="db1"))
