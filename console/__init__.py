@@ -5,4 +5,4 @@ findings and a verdict. `change` makes plans from snapshots and runs them. The f
 snapshots and the events of a run. docs/development/architecture.md describes every package.
 """
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
