@@ -4,7 +4,6 @@ import hashlib
 import os
 import shutil
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -14,14 +13,13 @@ from console.lab import programs
 
 SUITE = "bookworm"
 PYTHON = "3.11"
-"""The Python version of that Debian release; the application server's libraries are downloaded for it."""
+"""The Python version of that Debian release."""
 PACKAGES = (
     *("systemd", "systemd-sysv", "dbus", "openssh-server", "sudo", "iproute2", "nftables", "procps"),
     *("haproxy", "nginx-light", "python3", "libcurl4", "ca-certificates"),
     *("keepalived", "cron", "openssl", "xfsprogs", "e2fsprogs", "fdisk", "cloud-guest-utils"),
     *("apache2", "php8.2-fpm", "php8.2-cli", "php8.2-mongodb", "podman", "crun", "netavark", "iptables", "docker.io"),
 )
-LIBRARIES = ("pymongo", "msgspec", "psutil", "h11", "click", "platformdirs")
 MASKED = (
     *("apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "fstrim.timer"),
     *("e2scrub_reap.service", "getty@.service", "console-getty.service", "systemd-timesyncd.service"),
@@ -48,7 +46,7 @@ def folder() -> Path:
 
 def ready(say: Callable[[str], None]) -> Path:
     """The directory of the base image; builds it if it is missing (some minutes, about 700 MB)."""
-    return build_once(SUITE, PACKAGES, _settle, (LIBRARIES, MASKED, LEFT_OFF, EDITION), say)
+    return build_once(SUITE, PACKAGES, _settle, (MASKED, LEFT_OFF, EDITION), say)
 
 
 def build_once(
@@ -93,17 +91,8 @@ def _copy_mongod(root: Path) -> None:
     (root / "usr/local/bin/mongod").symlink_to("/opt/mongodb/bin/mongod")
 
 
-def _fetch_libraries(into: Path) -> None:
-    constraints = Path(__file__).parents[3] / "constraints.txt"
-    wheels = ("--only-binary=:all:", f"--python-version={PYTHON}", "--implementation=cp")
-    platforms = ("--platform=manylinux2014_x86_64", "--platform=manylinux_2_28_x86_64", "--platform=any")
-    pip = (sys.executable, "-m", "pip", "install", "--quiet", "--constraint", str(constraints))
-    _run(*pip, *wheels, *platforms, f"--target={into}", *LIBRARIES)
-
-
 def _settle(root: Path) -> None:
-    """Add the libraries and the users, and disable services that start by themselves."""
-    _fetch_libraries(root / "opt" / "site-packages")
+    """Add the users, and disable services that start by themselves."""
     _run("chroot", str(root), "useradd", "--system", "--home-dir", "/var/lib/mongodb", "--create-home", "mongodb")
     _run("chroot", str(root), "useradd", "--create-home", "--shell", "/bin/bash", "--groups", "haproxy", "ops")
     for unit in MASKED:

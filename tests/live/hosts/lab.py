@@ -5,15 +5,14 @@ import os
 import shutil
 import signal
 import subprocess
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from console.system.files import write_atomically
-from tests.live.hosts import base, files, machine, network, replica_set
-from tests.live.hosts.layout import HOSTS, Host, Layout, find, units
+from tests.live.hosts import base, machine, network
+from tests.live.hosts.layout import HOSTS, Layout
 from tests.live.hosts.machine import Process
 
 PROGRAMS = ("debootstrap", "systemd-nspawn", "unshare", "nsenter", "ip", "chroot")
@@ -38,11 +37,6 @@ class Lab:
     layout: Layout
     processes: dict[str, Process]
     """The process of each host, by host name."""
-
-    @property
-    def cluster_file(self) -> Path:
-        """The path of the lab's cluster file."""
-        return self.layout.path("cluster.toml")
 
     def run(self, name: str, *argv: str, patience_s: float = 30.0) -> str:
         """Run a command as root on a host; returns its output. Raises RuntimeError if it fails."""
@@ -83,16 +77,11 @@ class Lab:
             self.run(name, "pkill", "-CONT", "-x", program)
 
 
-def _complete(lab: Lab) -> None:
-    await_services(lab, BOOT_PATIENCE_S)
-    replica_set.initiate(lab.layout)
-
-
 def up(
     home: Path,
     say: Callable[[str], None],
-    write_files: Callable[[Layout], None] = files.write,
-    complete: Callable[[Lab], None] = _complete,
+    write_files: Callable[[Layout], None],
+    complete: Callable[[Lab], None],
 ) -> Lab:
     """Boot a lab and wait until its replica set is complete; removes everything if that fails."""
     if why := missing():
@@ -148,31 +137,8 @@ def opened(home: Path) -> Lab:
     layout = Layout(home.absolute())
     processes = read_processes(layout)
     if len(processes) <= len(HOSTS) or any(process.now is None for process in processes.values()):
-        raise RuntimeError(f"no lab runs in {home}: start it with `up`")
+        raise RuntimeError(f"no lab runs in {home}: start it with `serve`")
     return Lab(layout, processes)
-
-
-def await_services(lab: Lab, patience_s: float, hosts: Sequence[Host] = HOSTS) -> None:
-    """Wait until sshd and the units of each host are active. Raises RuntimeError with the end of the unit's log."""
-    ends_s = time.monotonic() + patience_s
-    for host in hosts:
-        names = ["ssh.service", *units(host)]
-        while (said := lab.says(host.name, "systemctl", "is-active", *names).split()) != ["active"] * len(names):
-            if time.monotonic() > ends_s or "failed" in said or lab.processes[host.name].now is None:
-                log = lab.says(host.name, "journalctl", "--no-pager", "--lines=15", "--output=cat")
-                raise RuntimeError(f"{host.name}: {names} are {said or 'not up'}; its log ends:\n{log}")
-            time.sleep(0.3)
-
-
-def status(lab: Lab) -> str:
-    """The state of the lab, one line for each host."""
-    lines = [f"cluster file: {lab.cluster_file}"]
-    for name in (host.name for host in HOSTS):
-        names = ["ssh.service", *units(find(name))]
-        said = lab.says(name, "systemctl", "is-active", *names).split()
-        states = zip(names, said or ["not up"] * len(names), strict=False)
-        lines.append(f"{name:<9}{lab.layout.service(find(name)):<15}{', '.join(' '.join(pair) for pair in states)}")
-    return "\n".join(lines)
 
 
 def record_processes(layout: Layout, processes: dict[str, Process]) -> None:

@@ -7,10 +7,6 @@ from typing import Literal
 
 Role = Literal["bastion", "app", "balancer", "member", "shared"]
 
-MONGODB_PORT = 27017
-APP_PORT = 8080
-FRONT_PORT = 8000
-
 
 @dataclass(frozen=True, slots=True)
 class Host:
@@ -26,25 +22,13 @@ class Host:
 
 BASTION = Host("bastion", "bastion", 10)
 APPS = (Host("app1", "app", 11, "rack-a"), Host("app2", "app", 12, "rack-b"))
-HAPROXY, NGINX = Host("lb1", "balancer", 31, "rack-a"), Host("lb2", "balancer", 32, "rack-b")
+BALANCERS = (Host("lb1", "balancer", 31, "rack-a"), Host("lb2", "balancer", 32, "rack-b"))
 MEMBERS = tuple(Host(f"db{n}", "member", 20 + n, f"rack-{rack}") for n, rack in enumerate("abc", 1))
 SPARE = Host("db4", "member", 24, "rack-d", spare=True)
-HOSTS = (BASTION, *APPS, HAPROXY, NGINX, *MEMBERS, SPARE)
+HOSTS = (BASTION, *APPS, *BALANCERS, *MEMBERS, SPARE)
 
-
-USER = "ops"
-"""The user for SSH on every host."""
-UNITS = {"app": "app.service", "member": "mongod.service"}
-"""The unit that the console can start and stop, by role."""
 HAPROXY_SOCKET = "/run/haproxy/admin.sock"
 HAPROXY_CONFIG = "/etc/haproxy/haproxy.cfg"
-
-
-def units(host: Host) -> list[str]:
-    """The systemd units of a host's role."""
-    balancers = {HAPROXY.name: "haproxy.service", NGINX.name: "nginx.service"}
-    unit = balancers.get(host.name) or UNITS.get(host.role)
-    return [unit] if unit else []
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,12 +57,8 @@ class Layout:
         return f"{self.network}.1.{host.last_byte}"
 
     def management(self, host: Host) -> str:
-        """A host's address on the management network, which only the bastion can reach."""
+        """A host's address on the management network, which this machine cannot reach."""
         return f"{self.network}.2.{host.last_byte}"
-
-    def ssh(self, host: Host) -> str:
-        """The address on which a host's sshd listens."""
-        return self.service(host) if host.role == "bastion" else self.management(host)
 
     def folder(self, host: Host) -> Path:
         """The directory of one host."""

@@ -21,6 +21,14 @@ REBOOT_STATUS = 133
 """The exit status of systemd-nspawn --keep-unit after a reboot of the host."""
 INIT = "/usr/sbin/lab-init"
 """Instead of --boot: makes the host's own control groups writable before systemd looks for them."""
+INIT_SCRIPT = """\
+#!/bin/sh
+# systemd-nspawn mounts control groups version 1 read-only, and systemd leaves alone what it finds so.
+for controller in memory cpu cpuacct; do
+    ! [ -d /sys/fs/cgroup/$controller ] || mount -o remount,bind,rw /sys/fs/cgroup/$controller
+done
+exec /lib/systemd/systemd
+"""
 SHARED = "/opt/shared"
 """Where a host sees the folder `shared` of its directory, read-only."""
 BOOT = f"""

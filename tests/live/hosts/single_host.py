@@ -9,7 +9,7 @@ from pathlib import Path
 
 from console.api import Completed
 from plugins._shared.host.local import LocalShell
-from tests.live.hosts import base, machine, systems
+from tests.live.hosts import base, machine
 
 BOOT_TIMEOUT_S = 120.0
 
@@ -43,7 +43,7 @@ class SingleHost(LocalShell):
 
 @contextmanager
 def boot_single_host(folder: Path) -> Iterator[SingleHost]:
-    init = systems.INIT.replace("cpuacct;", "cpuacct pids;")
+    init = machine.INIT_SCRIPT.replace("cpuacct;", "cpuacct pids;")
     for name, text in {machine.INIT: init, "/etc/machine-id": f"{uuid.uuid4().hex}\n"}.items():
         path = folder / "upper" / name.lstrip("/")
         path.parent.mkdir(parents=True, exist_ok=True)

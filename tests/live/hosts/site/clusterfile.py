@@ -47,6 +47,13 @@ def add_web_servers(text: str) -> str:
     return text
 
 
+def add_nginx(text: str, host: Host) -> str:
+    """The cluster file in which this load balancer runs nginx instead of HAProxy."""
+    table = f'\n[[balancers]]\nname = "{host.name}"\nplugin = "nginx"\nupstreams = ["passwork"]\nsudo = true\n'
+    before, name, node = text.replace(_format_balancer(host), table).rpartition(f'name = "{host.name}"')
+    return before + name + node.replace("haproxy.service", "nginx.service", 1)
+
+
 def _format_balancer(host: Host) -> str:
     return f"""
 [[balancers]]

@@ -1,3 +1,4 @@
+import asyncio
 import os
 import signal
 from collections.abc import Iterator
@@ -7,6 +8,9 @@ import pytest
 
 from tests.live.hosts import lab as labs
 from tests.live.hosts.lab import Lab
+from tests.live.hosts.layout import BALANCERS
+from tests.live.hosts.site.clusterfile import add_nginx, make_cluster_file
+from tests.live.hosts.site.operators import CLUSTER_FILE
 from tests.live.hosts.site.site import DIRECTORY_VARIABLE, Site, find_missing_requirement
 
 
@@ -30,3 +34,12 @@ def site(site_hosts: Lab) -> Site:
     site = Site(site_hosts)
     site.reset()
     return site
+
+
+@pytest.fixture
+def mixed_site(site: Site) -> Iterator[Site]:
+    """lb1 runs HAProxy, and lb2 nginx. Alice has the cluster file, and the permissions that are printed for it."""
+    with site.balance_with_nginx(BALANCERS[1].name):
+        site.alice.write(CLUSTER_FILE, add_nginx(make_cluster_file(site.layout), BALANCERS[1]))
+        asyncio.run(site.grant(site.alice, "--use", "administrator"))
+        yield site

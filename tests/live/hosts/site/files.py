@@ -11,9 +11,9 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from console.lab.files import HEALTH_PATH
 from console.system.files import write_atomically
-from tests.live.hosts import base, machine, systems
-from tests.live.hosts.files import write_secrets
-from tests.live.hosts.layout import APPS, HAPROXY, HAPROXY_CONFIG, HOSTS, Host, Layout
+from tests.live.hosts import base, machine
+from tests.live.hosts.credentials import write_secrets
+from tests.live.hosts.layout import APPS, BALANCERS, HAPROXY_CONFIG, HOSTS, Host, Layout
 from tests.live.hosts.site.web_servers import (
     CA_PATH,
     CERTIFICATE_PATH,
@@ -123,7 +123,7 @@ fi
     names = "".join(f"{layout.service(other)} {get_full_name(other)} {other.name}\n" for other in HOSTS)
     return {
         CA_PATH: layout.secret("ca.pem"),
-        machine.INIT: systems.INIT.replace("exec ", f"{first_boot}exec "),
+        machine.INIT: machine.INIT_SCRIPT.replace("exec ", f"{first_boot}exec "),
         "/etc/hostname": f"{host.name}\n",
         "/etc/hosts": f"127.0.0.1 localhost\n{names}",
         "/etc/resolv.conf": "",
@@ -209,7 +209,7 @@ vrrp_instance front {{
     state BACKUP
     interface eth0
     virtual_router_id 51
-    priority {150 if host is HAPROXY else 100}
+    priority {150 if host is BALANCERS[0] else 100}
     advert_int 1
     authentication {{
         auth_type PASS

@@ -1,7 +1,11 @@
 """Runs and kills maintenance actions on the site."""
 
 import json
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from typing import Any
 
+from tests.live.hosts.layout import BALANCERS
 from tests.live.hosts.site.clients import Clients
 from tests.live.hosts.site.site import Site
 
@@ -34,3 +38,19 @@ def assert_unharmed(clients: Clients) -> None:
     assert clients.acknowledged_writes
     lost = clients.count_lost_writes()
     assert (lost, clients.failures) == (0, []), f"{lost} lost writes; failed requests: {clients.failures}"
+
+
+@contextmanager
+def expect_unharmed_clients(site: Site) -> Iterator[None]:
+    """Clients use each load balancer by its own address. No request may fail, and no write may be lost."""
+    with ExitStack() as stack:
+        groups = [stack.enter_context(site.make_clients(site.layout.service(host))) for host in BALANCERS]
+        yield
+    for clients in groups:
+        assert_unharmed(clients)
+
+
+async def read_places(site: Site, server: str, field: str) -> dict[str, Any]:
+    """A field of the server's place on each load balancer, as `status` shows it."""
+    servers = (await site.alice.read_json("status"))["app_servers"]
+    return {pool["balancer"]: pool[field] for row in servers if row["name"] == server for pool in row["pools"]}

@@ -94,9 +94,15 @@ class Operator:
     async def read_json(self, *arguments: str) -> Any:
         return json.loads((await self.succeed(*arguments, "--json")).stdout)
 
+    async def try_action(self, action: str, target: str, *options: str) -> Output:
+        """Run a safe or degraded plan, with any exit code."""
+        return await self.call("run", action, target, *options, "--reason", "a test", "--confirm", target, "--again")
+
     async def run_action(self, action: str, target: str, *options: str) -> Output:
-        """Run a safe or degraded plan, which must succeed."""
-        return await self.succeed("run", action, target, *options, "--reason", "a test", "--confirm", target, "--again")
+        """As `try_action`; the run must succeed."""
+        output = await self.try_action(action, target, *options)
+        assert output.code == 0, f"{action} {target} {options}: exit code {output.code}\n{output.text}"
+        return output
 
     def run_script(self, script: str) -> None:
         subprocess.run(self.make_command("sh", "-ec", script), check=True, timeout=COMMAND_TIMEOUT_S)

@@ -16,7 +16,7 @@ from plugins.haproxy.state_setup import PURPOSE
 from tests.live.hosts import base, machine
 from tests.live.hosts import lab as labs
 from tests.live.hosts.lab import Lab
-from tests.live.hosts.layout import APPS, BASTION, HAPROXY, HAPROXY_CONFIG, HOSTS, NGINX, SPARE, Host
+from tests.live.hosts.layout import APPS, BALANCERS, BASTION, HAPROXY_CONFIG, HOSTS, SPARE, Host
 from tests.live.hosts.site import files, web_servers
 from tests.live.hosts.site.clients import ANY_CERTIFICATE, TIMEOUT_S, Clients, send_request
 from tests.live.hosts.site.clusterfile import make_cluster_file
@@ -75,10 +75,22 @@ class Site:
             self.lab.run(host.name, "sh", "-ec", script, "sh", *web_servers.list_containers(host), patience_s=180)
             for user in files.USERS:
                 self.lab.run(host.name, "usermod", "--append", "--groups", "docker", user)
-        for host in (HAPROXY, NGINX):
+        for host in BALANCERS:
             edit = f"/httpchk/d; /http-check/d; s|{files.VERIFY_OPTIONS}|verify none|; s/ verifyhost .*//"
             self.lab.run(host.name, "sh", "-ec", f"sed -i '{edit}' {HAPROXY_CONFIG}; systemctl restart haproxy")
         self.wait_until_served()
+
+    @contextmanager
+    def balance_with_nginx(self, *names: str) -> Iterator[None]:
+        """Replace HAProxy on these load balancers. The next reset starts it again."""
+        for name in names:
+            self.lab.write(name, "/etc/nginx/nginx.conf", web_servers.NGINX_BALANCER_CONFIG)
+            script = "systemctl disable --now haproxy; systemctl enable --now nginx"
+            self.lab.run(name, "sh", "-ec", script, patience_s=60)
+        self.wait_until_served()
+        yield
+        for name in names:
+            self.lab.run(name, "systemctl", "disable", "--now", "nginx", patience_s=60)
 
     def wait_until_served(self) -> None:
         addresses = (*map(self.layout.service, APPS), self.virtual_address)
@@ -116,6 +128,9 @@ class Site:
         with closing(HTTPSConnection(self.virtual_address, timeout=TIMEOUT_S, context=ANY_CERTIFICATE)) as connection:
             connection.request("GET", "/name")
             return connection.getresponse().read().decode()
+
+    def read_property(self, host: str, unit: str, name: str) -> str:
+        return self.lab.run(host, "systemctl", "show", unit, "--value", f"--property={name}").strip()
 
     def get_path(self, host: str, path: str = "/") -> Path:
         """A file of a running host, as this process reaches it."""

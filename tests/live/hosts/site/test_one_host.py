@@ -19,7 +19,6 @@ from tests.live.hosts.site.files import CHECKOUT
 from tests.live.hosts.site.operators import Operator
 from tests.live.hosts.site.site import Site
 from tests.live.hosts.site.terminal import type_line
-from tests.live.hosts.site.web_servers import CA_PATH, CERTIFICATE_PATH, HOST_NAME
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
@@ -28,49 +27,16 @@ ANSWERS = (("Other load balancers", "lb2"), *LOGIN_ANSWERS, ("Is this right", ""
 PASSWORDS = {"sudo password": SUDO_PASSWORD, "MongoDB password": DATABASE_PASSWORD}
 COMPLETE_DASHBOARD = r"(?s)HEALTHY +requests ok.*writes ok.*2 of 2 up.*◆ IP.*2 of 2 serving.*3 of 3 votes"
 MAX_TIME_TO_DASHBOARD_S = 60
-NGINX_CONFIG = f"""\
-user www-data;
-pid /run/nginx.pid;
-events {{}}
-http {{
-    upstream passwork {{
-        server app1.site.test:443;
-        server app2.site.test:443;
-    }}
-    server {{
-        listen 80;
-        return 301 https://$host$request_uri;
-    }}
-    server {{
-        listen 443 ssl;
-        server_name {HOST_NAME};
-        ssl_certificate {CERTIFICATE_PATH};
-        ssl_certificate_key {CERTIFICATE_PATH};
-        location / {{
-            proxy_pass https://passwork;
-            proxy_set_header Host {HOST_NAME};
-            proxy_ssl_name {HOST_NAME};
-            proxy_ssl_verify on;
-            proxy_ssl_trusted_certificate {CA_PATH};
-        }}
-    }}
-}}
-"""
 
 
 @pytest.fixture(params=["haproxy", "nginx", "containers"])
 def variant(request: pytest.FixtureRequest, site: Site) -> Iterator[str]:
-    with_nginx = ("lb1", "lb2") if request.param == "nginx" else ()
-    for name in with_nginx:
-        site.lab.write(name, "/etc/nginx/nginx.conf", NGINX_CONFIG)
-        site.lab.run(name, "sh", "-ec", "systemctl disable --now haproxy; systemctl enable --now nginx", patience_s=60)
     if request.param == "containers":
         site.move_to_containers()
         site.lab.run("app2", "gpasswd", "--delete", "alice", "docker")  # there, only sudo shows them
-    site.wait_until_served()
-    yield request.param
-    for name in with_nginx:
-        site.lab.run(name, "systemctl", "disable", "--now", "nginx", patience_s=60)
+    with_nginx = ("lb1", "lb2") if request.param == "nginx" else ()
+    with site.balance_with_nginx(*with_nginx):
+        yield request.param
 
 
 def find_line(start: str) -> str:

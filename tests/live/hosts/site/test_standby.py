@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.live.hosts.layout import APPS, HAPROXY, HAPROXY_CONFIG
+from tests.live.hosts.layout import APPS, BALANCERS, HAPROXY_CONFIG
 from tests.live.hosts.site.arrivals import Arrivals
 from tests.live.hosts.site.clients import send_request
 from tests.live.hosts.site.failover import configure, list_holders, make_file
@@ -119,7 +119,7 @@ async def test_the_address_leaves_a_faulty_holder(site: Site, tmp_path: Path, fa
         install(site, "lb1", CERTIFICATE_PATH, Authority(tmp_path).server("alone", HOST_NAME).read_text())
     else:
         for app in APPS:
-            add_firewall_rule(site, app.name, f"ip saddr {site.layout.service(HAPROXY)} tcp dport 443 reject")
+            add_firewall_rule(site, app.name, f"ip saddr {site.layout.service(BALANCERS[0])} tcp dport 443 reject")
         wait_until(
             "lb1 has no server", lambda: "no server available" in site.lab.run("lb1", "journalctl", "-uhaproxy", "-n5")
         )

@@ -24,10 +24,6 @@ SUDO_WITHOUT_PASSWORD = "sudo-without-password"
 SUDO_WITH_PASSWORD = "sudo-with-password"
 
 
-def read_property(site: Site, host: str, unit: str, name: str) -> str:
-    return site.lab.run(host, "systemctl", "show", unit, "--value", f"--property={name}").strip()
-
-
 def list_serving(site: Site) -> set[str]:
     return {site.read_server_name() for _ in range(20)}
 
@@ -102,10 +98,10 @@ def change_members(site: Site, operator: Operator, console: Console, access: str
         console.read_during(asyncio.run, site.grant(operator, "--use", "administrator", "--host", "db4"))
 
     console.wait_until_healthy("db1")
-    pid = read_property(site, "db1", "mongod", "MainPID")
+    pid = site.read_property("db1", "mongod", "MainPID")
     console.run_action("resize db1 --memory 3GiB")
-    assert read_property(site, "db1", "mongod", "MemoryMax") == str(3 * GIB)
-    assert read_property(site, "db1", "mongod", "MainPID") != pid
+    assert site.read_property("db1", "mongod", "MemoryMax") == str(3 * GIB)
+    assert site.read_property("db1", "mongod", "MainPID") != pid
 
 
 def run_maintenance(site: Site, operator: Operator, console: Console, cluster_file: str) -> None:

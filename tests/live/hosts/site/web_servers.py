@@ -35,6 +35,34 @@ sh /passwork/containers.sh "$@"
 REMOVE_CONTAINERS_SCRIPT = """if [ -d /passwork ]; then
     podman rm --all --force --time 0; systemctl stop podman.socket podman; rm -r /passwork; : >/etc/environment
 fi"""
+NGINX_BALANCER_CONFIG = f"""\
+user www-data;
+pid /run/nginx.pid;
+events {{}}
+http {{
+    upstream passwork {{
+        server app1.site.test:443;
+        server app2.site.test:443;
+    }}
+    server {{
+        listen 80;
+        return 301 https://$host$request_uri;
+    }}
+    server {{
+        listen 443 ssl;
+        server_name {HOST_NAME};
+        ssl_certificate {CERTIFICATE_PATH};
+        ssl_certificate_key {CERTIFICATE_PATH};
+        location / {{
+            proxy_pass https://passwork;
+            proxy_set_header Host {HOST_NAME};
+            proxy_ssl_name {HOST_NAME};
+            proxy_ssl_verify on;
+            proxy_ssl_trusted_certificate {CA_PATH};
+        }}
+    }}
+}}
+"""
 
 
 def make_package_files(layout: Layout, host: Host) -> dict[str, str]:

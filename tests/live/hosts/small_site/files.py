@@ -9,7 +9,7 @@ import asyncssh
 from console.lab.files import HEALTH_PATH
 from console.system.files import write_atomically
 from tests.live.hosts import machine
-from tests.live.hosts.files import write_secrets
+from tests.live.hosts.credentials import write_secrets
 from tests.live.hosts.layout import HAPROXY_CONFIG, HAPROXY_SOCKET, Layout
 from tests.live.hosts.site.administrator import DATABASE_PASSWORD
 from tests.live.hosts.site.files import USERS, get_virtual_address, write_files

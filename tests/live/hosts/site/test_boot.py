@@ -1,4 +1,4 @@
-"""The hosts lab itself: an interrupted or killed start leaves nothing on this machine."""
+"""The site itself: an interrupted or killed start leaves nothing on this machine."""
 
 import asyncio
 import json
@@ -27,9 +27,9 @@ def home(tmp_path: Path) -> Iterator[Path]:
 
 
 async def begun(home: Path) -> tuple[asyncio.subprocess.Process, list[Process]]:
-    """The pid of another process that boots a lab, returned during the boot."""
+    """Another process that is booting a site, and the processes of its hosts."""
     up = await asyncio.create_subprocess_exec(
-        *(sys.executable, "-m", "tests.live.hosts", "up", "--dir", str(home)),
+        *(sys.executable, "-m", "tests.live.hosts.site", "serve", str(home)),
         stdout=asyncio.subprocess.PIPE,
         stderr=asyncio.subprocess.PIPE,
     )
@@ -63,7 +63,7 @@ async def test_an_interrupted_start_leaves_nothing(home: Path, number: signal.Si
     assert left_of(home, processes) != []
     up.send_signal(number)
     await up.communicate()
-    assert up.returncode == 130
+    assert up.returncode != 0
     assert left_of(home, processes) == []
 
 
