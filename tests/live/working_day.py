@@ -21,6 +21,8 @@ KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
 DASHBOARD = r"\A.*\[1 dashboard]"
 RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
+STAGE_BUTTON = r"(?s)To run it, press Enter.*?  (?:Stop|Start)"
+STAGE_FORM = rf"{STAGE_BUTTON}|confirm +type"
 RUNBOOK_PROBLEM = r"Choose how to continue|to choose|Yes, continue"
 
 
@@ -202,6 +204,7 @@ class Console(Terminal):
             self.read_during(patch, node)
             self._press_button("Done, continue")
             return
+        self.wait_for(STAGE_FORM)
         self._record_plan(stage)
         self._confirm_stage()
         if self._is_still_asking(stage):
@@ -225,7 +228,7 @@ class Console(Terminal):
             self._type_into("confirm", name)
             self._press_enter()
         else:
-            self._press_button(r"(?s)To run it, press Enter.*?│ +(?:Stop|Start)")
+            self._press_button(STAGE_BUTTON)
 
     def _record_plan(self, command: str) -> None:
         self.wait_for(r"(?s)\A(?!.*not\s+read\s+yet)")  # with slow hosts, a plan is shown before their answers
