@@ -23,7 +23,7 @@ DASHBOARD = r"\A.*\[1 dashboard]"
 RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
 STAGE_BUTTON = r"(?s)To run it, press Enter.*?  (?:Stop|Start)"
 STAGE_FORM = rf"{STAGE_BUTTON}|confirm +type"
-RUNBOOK_PROBLEM = r"Choose how to continue|to choose|Yes, continue"
+RUNBOOK_PROBLEM = r"Choose how to continue|to choose|Stage \d+ of \d+: (?!reboot)(?s:.*)Yes, continue"
 
 
 class Console(Terminal):
@@ -93,8 +93,8 @@ class Console(Terminal):
             prepare()
             self._run_plan(command)
 
-    def patch_all_hosts(self, patch: Callable[[str], None]) -> None:
-        """Run `rolling-patch` with the load balancers; `patch` gets each host when the console asks for it."""
+    def patch_all_hosts(self, reboot: Callable[[str], None]) -> None:
+        """Run `rolling-patch` with the load balancers; `reboot` gets each host when the console asks for it."""
         with self._record_change("rolling-patch"):
             self._enter_command("runbook rolling-patch")
             self._fill_in("reason", REASON)
@@ -106,7 +106,7 @@ class Console(Terminal):
             self._press_button("Cancel +Start")
             stage = "none"
             while stage := self._wait_for_next_question(stage):
-                self._answer_stage(stage, patch)
+                self._answer_stage(stage, reboot)
 
     def wait_for_domain(self, domain: str) -> None:
         """The view "what if" shows when the console uses an edited cluster file."""
@@ -192,17 +192,21 @@ class Console(Terminal):
 
     def _wait_for_next_question(self, previous_stage: str) -> str | None:
         """The stage that asks it, such as `stop app1`; None if the runbook is done."""
-        asking = r"(?:stop|start) (?:the [a-z ]+ \(\w+\)|\w+)(?=.*To run it)|patch \w+(?=.*Done, continue)"
+        action = r"(?:stop|start) (?:the [a-z ]+ \(\w+\)|\w+)(?=.*To run it)"
+        asking = rf"{action}|patch \w+(?=.*Done, continue)|reboot \w+(?=.*Yes, continue)"
         pattern = rf"(?s)Stage \d+ of \d+: (?!{re.escape(previous_stage)})({asking})|● DONE|{RUNBOOK_PROBLEM}"
         stage = self.wait_for(pattern, RUN_TIMEOUT_S)[1]
         assert not re.search(RUNBOOK_PROBLEM, self.screen), self.screen
         return stage
 
-    def _answer_stage(self, stage: str, patch: Callable[[str], None]) -> None:
+    def _answer_stage(self, stage: str, reboot: Callable[[str], None]) -> None:
         verb, node = stage.split(maxsplit=1)
         if verb == "patch":
-            self.read_during(patch, node)
             self._press_button("Done, continue")
+            return
+        if verb == "reboot":
+            self.read_during(reboot, node)
+            self._press_button("Yes, continue")
             return
         self.wait_for(STAGE_FORM)
         self._record_plan(stage)

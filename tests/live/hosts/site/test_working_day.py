@@ -105,7 +105,7 @@ def change_members(site: Site, operator: Operator, console: Console, access: str
 
 
 def run_maintenance(site: Site, operator: Operator, console: Console, cluster_file: str) -> None:
-    def patch(name: str) -> None:
+    def reboot(name: str) -> None:
         site.reboot(name)
         rebooted.append(name)
 
@@ -116,7 +116,7 @@ def run_maintenance(site: Site, operator: Operator, console: Console, cluster_fi
     assert site.lab.run("lb2", "pgrep", "--newest", "haproxy") != workers
 
     rebooted: list[str] = []
-    console.patch_all_hosts(patch)
+    console.patch_all_hosts(reboot)
     assert sorted(rebooted) == NODES
     elect_preferred_primary(site, console)
 
