@@ -41,5 +41,6 @@ def mixed_site(site: Site) -> Iterator[Site]:
     """lb1 runs HAProxy, and lb2 nginx. Alice has the cluster file, and the permissions that are printed for it."""
     with site.balance_with_nginx(BALANCERS[1].name):
         site.alice.write(CLUSTER_FILE, add_nginx(make_cluster_file(site.layout), BALANCERS[1]))
+        asyncio.run(site.grant_first_rules(site.alice))
         asyncio.run(site.grant(site.alice, "--use", "administrator"))
         yield site

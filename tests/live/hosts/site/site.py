@@ -1,6 +1,7 @@
 """A site like a fault-tolerant Passwork, on booted hosts, with two operators on a bastion."""
 
 import asyncio
+import json
 import os
 import re
 import signal
@@ -87,10 +88,12 @@ class Site:
             self.lab.write(name, "/etc/nginx/nginx.conf", web_servers.NGINX_BALANCER_CONFIG)
             script = "systemctl disable --now haproxy; systemctl enable --now nginx"
             self.lab.run(name, "sh", "-ec", script, patience_s=60)
-        self.wait_until_served()
-        yield
-        for name in names:
-            self.lab.run(name, "systemctl", "disable", "--now", "nginx", patience_s=60)
+        try:
+            self.wait_until_served()
+            yield
+        finally:
+            for name in names:
+                self.lab.run(name, "systemctl", "disable", "--now", "nginx", patience_s=60)
 
     def wait_until_served(self) -> None:
         addresses = (*map(self.layout.service, APPS), self.virtual_address)
@@ -109,6 +112,13 @@ class Site:
         for permission in document["permissions"]:
             assert "Run this command again" not in permission["note"], permission
             if PURPOSE not in permission["where"]:
+                self._install_permission(operator.name, permission["where"], permission["text"])
+
+    async def grant_first_rules(self, operator: Operator) -> None:
+        """Install the rules that `config roles` needs before it can print the others, as for the files of nginx."""
+        [document] = json.loads((await operator.call("config", "roles", "--use", "administrator", "--json")).stdout)
+        for permission in document["permissions"]:
+            if permission["problem"]:
                 self._install_permission(operator.name, permission["where"], permission["text"])
 
     async def set_up_lasting_drains(self) -> None:
