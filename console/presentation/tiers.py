@@ -36,7 +36,7 @@ from console.presentation.states import (
     get_shown_check,
     present_balancer_health,
 )
-from console.values.bytesize import format_bytes
+from console.values.bytesize import format_short_bytes
 from console.values.duration import format_rounded_duration
 from console.values.freshness import is_not_read_yet
 
@@ -480,7 +480,7 @@ def _present_memory_limit(snapshot: Snapshot, member: Member) -> Phrase:
     if node is None or (node.has_size_config and not node.size):
         return NO_VALUE
     memory_bytes = (node.size and node.size.memory_bytes) or node.memory_bytes
-    return Phrase(format_bytes(memory_bytes), StatusLevel.QUIET) if memory_bytes else NO_VALUE
+    return Phrase(format_short_bytes(memory_bytes), StatusLevel.QUIET) if memory_bytes else NO_VALUE
 
 
 def _present_version(member: Member) -> Phrase:

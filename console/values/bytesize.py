@@ -58,6 +58,13 @@ def format_bytes(size_bytes: int) -> str:
     return f"{size_bytes / size:.2f}".rstrip("0").rstrip(".") + f" {unit}"
 
 
+def format_short_bytes(size_bytes: int) -> str:
+    """With three digits where that is possible, so that it fits a narrow column: `23.5 GiB`, `126 GiB`, `1000 MiB`."""
+    size, unit = choose_unit(size_bytes)
+    decimals = max(0, 3 - len(str(size_bytes // size)))
+    return f"{round(size_bytes / size, decimals):g} {unit}"
+
+
 def format_data_size(size_bytes: int) -> str:
     """With one decimal place, unless it is bytes: `10.0 GiB`, `724 bytes`."""
     size, unit = choose_unit(size_bytes)

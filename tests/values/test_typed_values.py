@@ -2,7 +2,7 @@
 
 import pytest
 
-from console.values.bytesize import ByteSize, format_bytes, format_exact_bytes
+from console.values.bytesize import ByteSize, format_bytes, format_exact_bytes, format_short_bytes
 from console.values.duration import Duration, format_duration
 from console.values.number import parse_number
 
@@ -57,6 +57,12 @@ def test_an_amount_is_shown_in_a_readable_unit() -> None:
     assert [format_exact_bytes(size) for size in sizes] == ["8 GiB", "1495 MiB", "1000 GB", "8589934593 bytes"]
     shown = [format_bytes(size) for size in (8 * GIB, 3 * GIB // 2, 512 * MIB, 1024, 7)]
     assert shown == ["8 GiB", "1.5 GiB", "512 MiB", "1 KiB", "7 bytes"]
+
+
+def test_the_memory_of_a_real_host_fits_into_eight_characters() -> None:
+    sizes = (16 * GIB, 24105 * MIB, 128_700 * MIB, 1280 * MIB, 1023 * MIB + 5, 100 * GIB - 1)
+    shown = [format_short_bytes(size) for size in sizes]
+    assert shown == ["16 GiB", "23.5 GiB", "126 GiB", "1.25 GiB", "1023 MiB", "100 GiB"]
 
 
 def test_a_duration_is_shown_in_all_its_units() -> None:
