@@ -183,6 +183,37 @@ def test_a_name_that_only_one_load_balancer_resolves_is_one_server() -> None:
     assert found.members_by_node == {"web1": [lost, resolved], "wiki/web1": [other]}
 
 
+def nginx_entry(address: str) -> PoolMember:
+    return entry("shop", address, address, balancer="lb2")
+
+
+@pytest.mark.parametrize("address", ["web1.shop:80", "192.168.7.11:80"])
+def test_haproxy_tells_which_node_nginx_means_by_an_address(address: str) -> None:
+    entries = [replace(entry("shop", "web1", "192.168.7.11:80"), host_name="web1.shop"), nginx_entry(address)]
+    found = match_pool_members(NodeIndex([app("web1", "10.0.1.11")]), entries)
+    assert (found.members_by_node, found.identity_problems) == ({"web1": entries}, {})
+
+
+def test_a_loopback_address_of_another_load_balancer_is_another_server() -> None:
+    named, other = entry("shop", "web1", "127.0.0.1:80"), nginx_entry("127.0.0.1:80")
+    found = match_pool_members(NodeIndex([app("web1", "10.0.1.11")]), [named, other])
+    assert found.members_by_node == {"web1": [named], "127.0.0.1:80": [other]}
+
+
+@pytest.mark.parametrize(("node_address", "other_host"), [("10.0.1.11", "a.shop"), ("a.shop", "10.0.1.11")])
+def test_a_node_is_unclear_until_dns_tells_whether_another_load_balancer_has_it(
+    node_address: str, other_host: str
+) -> None:
+    entries = [entry("shop", "s1", f"{node_address}:80"), nginx_entry(f"{other_host}:80")]
+    nodes = [app("web1", node_address)]
+    problem = match_pool_members(NodeIndex(nodes), entries).identity_problems["web1"]
+    assert problem.startswith(f"on lb2, no backend server has its address {node_address}. It could be {other_host}:80")
+    same = match_pool_members(NodeIndex(nodes, {"a.shop": frozenset({"10.0.1.11"})}), entries)
+    assert (same.members_by_node, same.identity_problems) == ({"web1": entries}, {})
+    different = match_pool_members(NodeIndex(nodes, {"a.shop": frozenset({"10.0.1.99"})}), entries)
+    assert (different.members_by_node["web1"], different.identity_problems) == (entries[:1], {})
+
+
 def test_a_node_that_may_have_another_name_in_the_pools_is_unclear() -> None:
     found = match_pool_members(
         NodeIndex([app("app1", "10.0.1.11"), app("spare1", "10.0.1.12", spare=True)]),

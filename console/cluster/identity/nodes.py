@@ -60,6 +60,10 @@ class NodeIndex:
         matches = self._by_name.get(normalize_host(name), {})
         return next(iter(matches.values())) if len(matches) == 1 else None
 
+    def has_known_ip(self, address: str) -> bool:
+        """Its host is an IP address, or a name that has been resolved."""
+        return bool(get_ips(normalize_host(split(address)[0]), self._resolved))
+
     def _identify_host(self, address: str) -> str:
         host = normalize_host(split(address)[0])
         return min(get_ips(host, self._resolved), default=host)

@@ -2,13 +2,19 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 
-from console.cluster.identity.address import LOCALHOST_IPS, normalize_host, split, suggest_alias_setting
+from console.cluster.identity.address import LOCALHOST_IPS, is_loopback, normalize_host, split, suggest_alias_setting
 from console.cluster.identity.nodes import NodeIndex
+from console.cluster.layout import NodeLine
 from console.cluster.snapshot import AppServer, PoolMember
-from console.cluster.text import pluralize
+from console.cluster.text import join_names, pluralize
 from console.values.immutable import Immutable
 
+EntriesByServer = Mapping[str, Sequence[PoolMember]]
+Groups = dict[str, list[PoolMember]]
+Place = tuple[str, str]
+"""A backend and its load balancer."""
 MAX_SUGGESTIONS = 5
 DUPLICATE_ADDRESS_MESSAGE = (
     "it has the same address and port as {} in the cluster file. Correct `address` or `port` of one of them"
@@ -18,7 +24,7 @@ DUPLICATE_ADDRESS_MESSAGE = (
 class MatchedPoolMembers(Immutable, kw_only=True):
     """The entries of every pool by application server."""
 
-    members_by_node: Mapping[str, Sequence[PoolMember]]
+    members_by_node: EntriesByServer
     """By name of node; entries without a node have a name of their own."""
     identity_problems: Mapping[str, str]
     """By name of node: why its server in the pools is unknown."""
@@ -43,29 +49,97 @@ def match_pool_members(nodes: NodeIndex, entries: Iterable[PoolMember]) -> Match
             group = by_node[node.name]
             matched[entry.address] = group
         group.append(entry)
+    _match_by_name(nodes, entries, unmatched, by_node)
+    _match_nameless(unmatched, by_node)
+    others: dict[str, list[PoolMember]] = {}
+    for server, remaining in unmatched.items():
+        others |= _split_by_machine(nodes, server, remaining, taken=by_node)
+    problems = _find_identity_problems(nodes, by_node, others) if others else {}
+    problems |= {node.name: DUPLICATE_ADDRESS_MESSAGE.format(node.twin) for node in nodes if node.twin}
+    return MatchedPoolMembers(members_by_node={**by_node, **others}, identity_problems=problems)
+
+
+def _match_by_name(nodes: NodeIndex, entries: Sequence[PoolMember], unmatched: Groups, by_node: Groups) -> None:
+    """Move the entries that have the name of a node to that node."""
     machines: defaultdict[str, set[str]] = defaultdict(set)
     for entry in entries if unmatched else ():
         if entry.address and entry.server in unmatched:
             machines[entry.server].add(nodes.get_canonical_host(entry.address))
-    others: dict[str, list[PoolMember]] = {}
-    for server, remaining in unmatched.items():
+    for server in list(unmatched):
         node = nodes.find_by_name(server)
         if node and _is_one_machine(nodes, machines[server], by_node[node.name]):
-            by_node[node.name] += remaining
-        else:
-            others |= _split_by_machine(nodes, server, remaining, taken=by_node)
-    suggested = list(others.items())[:MAX_SUGGESTIONS]
-    more = f" or {pluralize(len(others) - MAX_SUGGESTIONS, 'other')}" if len(others) > MAX_SUGGESTIONS else ""
-    could_be = ", ".join(f"{name} ({group[0].address or 'no address'})" for name, group in suggested) + more
+            by_node[node.name] += unmatched.pop(server)
+
+
+def _match_nameless(unmatched: Groups, by_node: Groups) -> None:
+    """Move the entries that have only an address to the node that another load balancer has at this address.
+
+    HAProxy names its servers and resolves their host names, and nginx does neither. So one explains the other.
+    """
+    owners = _index_nodes_by_address(by_node) if unmatched else {}
+    for server, group in list(unmatched.items()):
+        address = group[0].address
+        is_nameless = split(server)[0] == split(address)[0]
+        if is_nameless and address in owners and all(entry.address == address for entry in group):
+            by_node[owners[address]] += unmatched.pop(server)
+
+
+def _index_nodes_by_address(by_node: EntriesByServer) -> dict[str, str]:
+    """The one node that the load balancers mean by an address, also in the form with its host name."""
+    owners: defaultdict[str, set[str]] = defaultdict(set)
+    for name, entries in by_node.items():
+        for entry in entries:
+            host, port = split(entry.address)
+            is_local = "/" in entry.address or is_loopback(
+                normalize_host(host)
+            )  # another machine on each load balancer
+            if host and not is_local:
+                owners[entry.address].add(name)
+                if entry.host_name:
+                    owners[f"{entry.host_name}:{port}"].add(name)
+    return {address: names.pop() for address, names in owners.items() if len(names) == 1}
+
+
+def _find_identity_problems(nodes: NodeIndex, by_node: EntriesByServer, others: EntriesByServer) -> dict[str, str]:
+    """Each node that could be one of the other servers. A stop would not take it out there, and clients would fail."""
+    places = {(entry.backend, entry.balancer) for group in others.values() for entry in group}
+    problems = {}
+    for node in nodes:
+        entries = by_node[node.name]
+        if not entries and not node.spare:
+            problem = _describe_candidates("no backend server", node, others)
+            problems[node.name] = f"{problem}; if it is in no backend, set `spare = true` there"
+        elif candidates := _find_candidates(nodes, node, _find_gaps(entries, places), others):
+            balancers = join_names({entry.balancer for group in candidates.values() for entry in group})
+            problems[node.name] = _describe_candidates(f"on {balancers}, no backend server", node, candidates)
+    return problems
+
+
+def _find_gaps(entries: Sequence[PoolMember], places: set[Place]) -> set[Place]:
+    """Those of the places that are a backend of this server on a load balancer that does not have it."""
+    backends = {entry.backend for entry in entries}
+    balancers = {entry.balancer for entry in entries}
+    return {(backend, balancer) for backend, balancer in places if backend in backends and balancer not in balancers}
+
+
+def _find_candidates(nodes: NodeIndex, node: NodeLine, gaps: set[Place], others: EntriesByServer) -> Groups:
+    """The other servers in these places, unless IP addresses show that they are not this node."""
+    candidates: defaultdict[str, list[PoolMember]] = defaultdict(list)
+    for name, group in others.items() if gaps else ():
+        for entry in group:
+            is_other_machine = nodes.has_known_ip(node.address) and nodes.has_known_ip(entry.address)
+            if (entry.backend, entry.balancer) in gaps and entry.address and not is_other_machine:
+                candidates[name].append(entry)
+    return candidates
+
+
+def _describe_candidates(subject: str, node: NodeLine, candidates: EntriesByServer) -> str:
+    suggested = list(islice(candidates.items(), MAX_SUGGESTIONS))
+    could_be = ", ".join(f"{name} ({group[0].address or 'no address'})" for name, group in suggested)
+    if len(candidates) > MAX_SUGGESTIONS:
+        could_be += f" or {pluralize(len(candidates) - MAX_SUGGESTIONS, 'other')}"
     line = suggest_alias_setting(group[0].address or group[0].server for _, group in suggested)
-    problems = {
-        node.name: f"no backend server has its address {node.address}. It could be {could_be}. If so, add {line} "
-        "to its [[nodes]] table; if it is in no backend, set `spare = true` there"
-        for node in nodes
-        if others and not by_node[node.name] and not node.spare
-    }
-    problems |= {node.name: DUPLICATE_ADDRESS_MESSAGE.format(node.twin) for node in nodes if node.twin}
-    return MatchedPoolMembers(members_by_node={**by_node, **others}, identity_problems=problems)
+    return f"{subject} has its address {node.address}. It could be {could_be}. If so, add {line} to its [[nodes]] table"
 
 
 def find_servers_on_same_host(server: AppServer, servers: Iterable[AppServer]) -> list[AppServer]:
