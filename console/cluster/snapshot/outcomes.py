@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec import field
 
-from console.cluster.text import pluralize
+from console.cluster.text import inflect, pluralize
 from console.values.duration import format_measured_duration
 from console.values.immutable import Immutable
 
@@ -141,7 +141,8 @@ class Traffic(Immutable, kw_only=True):
     def describe(self, *, has_uncounted_failures: bool = False) -> str:
         """What clients got: `3 of 206 requests failed, 114 waited up to 11.7 s`."""
         total = pluralize(self.answered, "request")
-        without_failure = f"{total} got an answer" if has_uncounted_failures else f"none of {total} failed"
+        none_failed = inflect(self.answered, "the only request did not fail", f"none of {total} failed")
+        without_failure = f"{total} got an answer" if has_uncounted_failures else none_failed
         parts = [f"{self.failed} of {total} failed" if self.failed else without_failure]
         if self.refused + self.redirected > self.answered / 2:
             parts.append(f"{self.refused + self.redirected} were refused or redirected")

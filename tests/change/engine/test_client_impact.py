@@ -44,6 +44,7 @@ def step_down(session: Session) -> Run:
     ("values", "text"),
     [
         ({"requests": Traffic()}, ""),
+        ({"requests": Traffic(succeeded=1)}, "the only request did not fail"),
         ({"requests": Traffic(succeeded=38, failed=3)}, "3 of 41 requests failed"),
         (
             {"requests": Traffic(succeeded=9, delayed=4, longest_wait_s=1.2, waiting=2)},
