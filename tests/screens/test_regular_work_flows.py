@@ -1,5 +1,6 @@
 """The update with a downtime and the renewal of the certificate, by keys and with the real engine."""
 
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -7,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from console.tui.feed import SnapshotFeed
+from console.tui.runbook_driver import RunbookDriver
 from console.tui.widgets.table import Table
 from plugins.memory import world
 from tests.change.runbook.regular_work import equip_plugins, install, list_ready_servers, open_site
@@ -34,11 +36,19 @@ SCREENS = [
 ]
 
 
+def fix_request_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The number of test requests that fit into a stage depends on the speed of the machine."""
+    read_summary = RunbookDriver.client_summary.fget
+    fixed_summary = property(lambda driver: re.sub(r"\d+ of \d+", "13 of 51", read_summary(driver)))
+    monkeypatch.setattr(RunbookDriver, "client_summary", fixed_summary)
+
+
 @asynccontextmanager
 async def start_by_keys(folder: Path, monkeypatch: pytest.MonkeyPatch, word: str) -> AsyncIterator[Driver]:
     equip_plugins(monkeypatch, folder)
     skip_unused_work(monkeypatch)
     stopped_clock(monkeypatch)
+    fix_request_counts(monkeypatch)
     # The samples, the states seen on the way, and the order of the history depend on the speed of the machine.
     monkeypatch.setattr("console.monitor.ChangeTracker.detect_changes", lambda *_: ())
     monkeypatch.setattr(SnapshotFeed, "chart_samples", property(lambda feed: (feed.session.take_sample(),)))
