@@ -22,7 +22,7 @@ from console.tui.widgets import styles
 from console.tui.widgets.columns import ColumnLayout
 from console.tui.widgets.panel import has_frame
 from console.tui.widgets.styled_text import Cell, draw_line
-from console.tui.widgets.table_data import Row, SortOrder, TableData, list_row_keys, sort_rows
+from console.tui.widgets.table_data import IMPORTANT_PRIORITY, Row, SortOrder, TableData, list_row_keys, sort_rows
 from console.values.row_filter import find_pattern_error, make_matcher
 
 HEADER_HEIGHT = 2
@@ -100,7 +100,7 @@ class Table(ScrollView, can_focus=True):
         """The room for the title in the line of the headings; 0 if it is not there."""
         if self._framed or not self._data.title_columns:
             return 0
-        free = self.size.width - 2 - self._data.measure_essential_width(self._data.title_columns)
+        free = self.size.width - 2 - self._data.measure_essential_width(self._data.title_columns, IMPORTANT_PRIORITY)
         return max(24, min(32, free))
 
     def show(self, data: TableData) -> None:

@@ -13,6 +13,9 @@ PROBLEM_STYLES = (styles.DOWN, styles.UNKNOWN, styles.WARNING)
 ABNORMAL_STATE_STYLES = (*PROBLEM_STYLES, styles.CHANGING, styles.INACTIVE)
 """Also those of nodes that are out of service by plan."""
 ESSENTIAL_PRIORITY = 8
+"""Tables are side by side only if such columns fit."""
+IMPORTANT_PRIORITY = 7
+"""A title in the line of the headings gets less room before such a column is hidden."""
 COLLAPSED_ROW_COUNT = 6
 """The lines of a table that lists only the rows that differ; there are always as many, so that nothing moves."""
 
@@ -134,11 +137,9 @@ class TableData(Immutable):
             return lines + 2
         return lines if self.title_columns else lines + 1
 
-    def measure_essential_width(self, first_column: int) -> int:
-        """The least width of the columns from this one on that should never be hidden, with a space before each."""
-        return sum(
-            1 + column.min_width for column in self.columns[first_column:] if column.priority >= ESSENTIAL_PRIORITY
-        )
+    def measure_essential_width(self, first_column: int, min_priority: int = ESSENTIAL_PRIORITY) -> int:
+        """The least width of the columns from this one on that should not be hidden, with a space before each."""
+        return sum(1 + column.min_width for column in self.columns[first_column:] if column.priority >= min_priority)
 
 
 class SortOrder(NamedTuple):
