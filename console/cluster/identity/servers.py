@@ -90,9 +90,8 @@ def _index_nodes_by_address(by_node: EntriesByServer) -> dict[str, str]:
     for name, entries in by_node.items():
         for entry in entries:
             host, port = split(entry.address)
-            is_local = "/" in entry.address or is_loopback(
-                normalize_host(host)
-            )  # another machine on each load balancer
+            # A socket or a loopback address means another machine on each load balancer.
+            is_local = "/" in entry.address or is_loopback(normalize_host(host))
             if host and not is_local:
                 owners[entry.address].add(name)
                 if entry.host_name:
@@ -127,8 +126,10 @@ def _find_candidates(nodes: NodeIndex, node: NodeLine, gaps: set[Place], others:
     candidates: defaultdict[str, list[PoolMember]] = defaultdict(list)
     for name, group in others.items() if gaps else ():
         for entry in group:
+            if (entry.backend, entry.balancer) not in gaps or not entry.address:
+                continue
             is_other_machine = nodes.has_known_ip(node.address) and nodes.has_known_ip(entry.address)
-            if (entry.backend, entry.balancer) in gaps and entry.address and not is_other_machine:
+            if not is_other_machine:
                 candidates[name].append(entry)
     return candidates
 
