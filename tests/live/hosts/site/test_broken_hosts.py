@@ -133,7 +133,7 @@ async def test_a_reboot_during_a_restart_ends_in_a_known_state(site: Site) -> No
 async def test_a_full_disk_on_one_balancer_rolls_the_change_back_on_all(site: Site) -> None:
     folder = "/etc/nginx"
     fill = f"""cp -a {folder} /root/kept; mount -t tmpfs -o size=256k tmpfs {folder}; cp -a /root/kept/. {folder}
-        ! dd if=/dev/zero of={folder}/full bs=4k count=100 2>/dev/null; systemctl reload nginx"""
+        ! dd if=/dev/zero of={folder}/full bs=4k count=100 2>/dev/null && systemctl reload nginx"""
     site.lab.run("lb2", "sh", "-ec", fill)
     try:
         assert_ending(await site.alice.try_action("maint", "app1"), UNDONE, "No space left on device")
