@@ -1,5 +1,6 @@
 """Imports asyncssh for all files of this plugin, and lists its algorithms."""
 
+import warnings
 from collections.abc import Iterable
 
 from console.api import import_without_warnings
@@ -12,6 +13,9 @@ with import_without_warnings():
     from asyncssh.public_key import get_certificate_algs, get_default_public_key_algs
 
 __all__ = ["CIPHERS", "HOST_KEY_ALGORITHMS", "KEY_EXCHANGES", "MAC_ALGORITHMS", "asyncssh"]
+
+# If the console ends during a login, asyncssh cancels a task that has not begun. Python warns of that, without need.
+warnings.filterwarnings("ignore", message=r"coroutine '(_Client|SSH)[\w.]+' was never awaited", category=RuntimeWarning)
 
 
 def _decode_names(algorithms: Iterable[bytes]) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""Importing asyncssh hides its warning about DSA keys, and no others."""
+"""Importing asyncssh hides its warnings about DSA keys and interrupted logins, and no others."""
 
 import subprocess
 import sys
@@ -31,6 +31,18 @@ def test_only_the_deprecation_of_dsa_is_hidden_and_only_during_the_import() -> N
             warnings.warn("TripleDES has been moved", UserWarning, stacklevel=1)
         warnings.warn(dsa, UserWarning, stacklevel=1)
     assert [str(warning.message) for warning in told] == ["TripleDES has been moved", dsa]
+
+
+def test_a_login_that_is_cancelled_before_it_begins_prints_nothing() -> None:
+    code = """
+from plugins.ssh.library import asyncssh
+async def forgotten_call(): ...
+asyncssh.auth._ClientPublicKeyAuth._send_signed_request(None)
+forgotten_call()
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert "_send_signed_request" not in done.stderr
+    assert "coroutine 'forgotten_call' was never awaited" in done.stderr
 
 
 def test_importing_it_starts_no_compiler() -> None:
