@@ -161,6 +161,10 @@ def test_every_symbol_of_the_screens_has_an_ascii_replacement() -> None:
     assert ASCII_FALLBACKS.keys() >= LINUX_CONSOLE_GLYPHS
 
 
+def test_a_change_of_a_number_is_no_comparison_in_ascii() -> None:
+    assert ASCII_CHARSET.replace_unsupported("votes up 2 → 3") == "votes up 2-->3"
+
+
 def test_other_characters_keep_their_width_in_ascii_and_are_unchanged_elsewhere() -> None:
     assert ASCII_CHARSET.replace_unsupported("München 世界 ● up") == "M?nchen ???? + up"
     assert CharacterSet().replace_unsupported("München 世界 ● up") == "München 世界 ● up"

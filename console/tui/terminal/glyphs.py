@@ -18,6 +18,7 @@ ASCII_FALLBACKS = {
     "►": ">",
     "◄": "<",
     "→": ">",
+    "•": "*",
     "▼": "v",
     "▌": "|",
     "…": "~",
@@ -31,7 +32,9 @@ ASCII_FALLBACKS = {
     "┤": "|",
     **dict.fromkeys("╭╮╰╯┌┐└┘├┬┴┼", "+"),
     **dict.fromkeys("█▉▊▋▇▆▅▐▀", "#"),
-    **dict.fromkeys("▄▃▂▍▎▏▕░", "."),
+    "▄": "=",
+    "▃": ":",
+    **dict.fromkeys("▂▍▎▏▕░", "."),
     "🔎": "/ ",
 }
 """Replacements have the same width. Those of states differ from each other; those of scroll bars need not."""
@@ -69,6 +72,8 @@ class CharacterSet(Immutable):
         """The text with unsupported characters replaced; its width stays the same."""
         if text.isascii() or not self.unsupported:
             return text
+        if "→" in self.unsupported:
+            text = text.replace(" → ", "-->")  # `votes up 2 > 3` would be read as a comparison
         return "".join(map(self._replace_character, text))
 
     def _replace_character(self, character: str) -> str:
