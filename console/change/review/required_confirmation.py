@@ -78,7 +78,8 @@ def find_required_confirmation(
     if plan.causes_election and change and change.run != own_run and (not change.finished or change.ago_s < cooldown_s):
         state = "" if change.finished else ", and its run has not ended"
         age = format_rounded_duration(change.ago_s)
-        warning = f"The replica set was changed {age} ago ({change.what} by {change.by}){state}."
+        last_change = f"The replica set was changed {age} ago ({change.what} by {change.by}){state}."
+        warning = f"{last_change} That is why another election needs a typed name."
         return RequiredConfirmation(plan=plan, text_to_type=name, warning=warning, skip_cooldown=True)
     if (lease := snapshot.expired_lease) and lease.run != own_run:
         warning = f"This takes over the lease of {lease.owner}, whose change did not finish ({lease.says})."

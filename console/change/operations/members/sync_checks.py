@@ -61,7 +61,8 @@ def check_oplog_covers_sync(replica_set: ReplicaSet, members: list[Member]) -> C
     shortest = min(sources, key=lambda member: oplog.get_full_oplog_window_s(member) or 0.0)
     is_possible = oplog.is_window_long_enough(window_s, max(MIN_SYNC_DURATION_S, data_bytes / ORDINARY_BYTES_PER_S))
     wanted_s = max(oplog.MIN_WINDOW_S, oplog.WINDOW_SAFETY_FACTOR * data_bytes / SLOW_BYTES_PER_S)
-    needed_rate = format_data_size(round(data_bytes / max(1.0, window_s)))
+    needed_bytes_per_s = round(data_bytes / max(1.0, window_s))
+    needed_rate = format_data_size(needed_bytes_per_s) if needed_bytes_per_s >= 1024 else "less than 1 KiB"
     return Check(
         name=label,
         ok=window_s >= wanted_s,
