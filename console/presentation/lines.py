@@ -10,6 +10,7 @@ from console.presentation.rows import StatusLevel
 
 MAX_WIDTH = 100
 """Longer lines are hard to read."""
+MIN_REMARK_GAP = 2
 REMARK_END_COLUMN = 78
 """Further to the right, a remark would be far from its text."""
 SPACE_BEFORE_UNIT_PATTERN = re.compile(r"(?<=\d) (?=(ms|s|min|h|d|[KMGT]iB)\b)")
@@ -49,11 +50,9 @@ def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> li
         ticks += row.count("`")
     lines[0] = (prefix, *lines[0])
     if remark and remark.text:
-        width = min(width, REMARK_END_COLUMN)
-        gap = width - measure(lines[-1]) - len(remark.text)
-        if gap < 2:
+        if measure(lines[-1]) + MIN_REMARK_GAP + len(remark.text) > width:
             lines.append(())
-            gap = width - len(remark.text)
+        gap = max(MIN_REMARK_GAP, min(width, REMARK_END_COLUMN) - measure(lines[-1]) - len(remark.text))
         lines[-1] += (Span(" " * gap), remark)
     return lines
 

@@ -22,7 +22,15 @@ from console.presentation.readiness import summarize_failure
 from console.presentation.replication_tree import list_sync_sources
 from console.presentation.rows import StatusLevel
 from console.presentation.states import STATUS_BY_HEALTH, format_age, get_shown_check, present_balancer_health
-from console.presentation.tiers import Phrase, TableValue, Usage, is_stale, present_disk_usage, present_server_state
+from console.presentation.tiers import (
+    Phrase,
+    TableValue,
+    Usage,
+    is_stale,
+    present_disk_usage,
+    present_impairment,
+    present_server_state,
+)
 from console.values.bytesize import format_bytes
 from console.values.duration import format_rounded_duration
 
@@ -160,7 +168,7 @@ def _present_state(entry: PoolMember) -> Phrase:
     if not entry.known:
         state = Phrase("unknown", StatusLevel.UNKNOWN)
     elif entry.serving and entry.is_impaired:
-        state = Phrase("failing" if entry.fault else "full", StatusLevel.FAILED if entry.fault else StatusLevel.WARNING)
+        state = present_impairment([entry])
     level = StatusLevel.PLAIN if state.level is StatusLevel.QUIET else state.level
     return Phrase(state.text.ljust(STATE_WIDTH), level)
 

@@ -8,6 +8,7 @@ from console.cluster.replication.oplog import get_full_oplog_window_s
 from console.cluster.snapshot import (
     AppServer,
     Balancer,
+    Health,
     Member,
     Node,
     PoolMember,
@@ -208,9 +209,7 @@ def _present_member(replica_set: ReplicaSet, member: Member) -> Section:
         "delayed by": format_rounded_duration(member.delay_s) if member.delay_s else None,
         "initial sync": describe_sync(replica_set, member),
         "oplog window": "unknown" if window_s is None else format_rounded_duration(window_s),
-        "syncs from": member.sync_source or "none",
-        "sees as Primary": member.believes_primary or "none",
-        "accepts writes": "no: locked for a backup" if member.backup_lock else member.writable,
+        **_describe_own_view(member),
         "index builds": member.index_builds or None,
         "connections": member.connections and f"{member.connections.used} of {member.connections.limit}",
         "data": member.data_bytes and format_bytes(member.data_bytes),
@@ -224,6 +223,16 @@ def _present_member(replica_set: ReplicaSet, member: Member) -> Section:
     }
     state = Row("state", status=classify_member(member.state, member.health))
     return _collect_facts(member, "connection", facts, state)
+
+
+def _describe_own_view(member: Member) -> dict[str, object]:
+    """What only the member itself can say. If it cannot be read, that is unknown, and not `none` or `no`."""
+    facts: dict[str, object] = {
+        "copies from": member.sync_source or "none",
+        "sees as Primary": member.believes_primary or "none",
+        "accepts writes": "no: locked for a backup" if member.backup_lock else member.writable,
+    }
+    return dict.fromkeys(facts, "unknown") if member.health is Health.UNKNOWN else facts
 
 
 def _present_spare(spare: SpareMember) -> Section:

@@ -16,7 +16,12 @@ from console.cluster.verdict.topology import (
 )
 from console.presentation.rows import Status, StatusLevel
 from console.presentation.states import STATUS_BY_HEALTH, get_shown_check
-from console.presentation.tiers import present_balancer_state, present_member_state, present_server_state
+from console.presentation.tiers import (
+    present_balancer_state,
+    present_impairment,
+    present_member_state,
+    present_server_state,
+)
 
 CONFLICT_STATUS = Status("checks differ", StatusLevel.WARNING)
 NORMAL_STATUS = Status("", StatusLevel.OK)
@@ -100,8 +105,8 @@ def _present_server(snapshot: Snapshot, server: AppServer, access_fault: str) ->
         return CONFLICT_STATUS
     if server.database_health is Health.DOWN:
         return Status("no database", StatusLevel.FAILED)
-    if any(entry.fault for entry in server.known_pool_entries):
-        return Status("failing", StatusLevel.FAILED)
+    if faulty := [entry for entry in server.known_pool_entries if entry.fault]:
+        return Status(*present_impairment(faulty))
     if access_fault:
         return Status(access_fault, StatusLevel.WARNING)
     states = (present_server_state(entry.admin, get_shown_check(entry)) for entry in server.known_pool_entries)

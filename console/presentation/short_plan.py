@@ -140,5 +140,7 @@ def _present_step(plan: Plan, number: int, step: Step, width: int) -> list[Line]
 
 
 def _count_checks(plan: Plan, width: int, details_hint: str) -> list[Line]:
+    if not plan.checks and not details_hint:
+        return []
     passed = Span(f"{pluralize(sum(check.ok for check in plan.checks), 'check')} passed", StatusLevel.QUIET)
     return wrap(Span("● ", StatusLevel.OK), passed, width, Span(details_hint, StatusLevel.QUIET))

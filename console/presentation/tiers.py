@@ -16,7 +16,18 @@ from console.cluster.history.samples import sum_known_values
 from console.cluster.replication.oplog import get_full_oplog_window_s
 from console.cluster.routing.serving import find_unusual_weights, format_weight, group_by_state
 from console.cluster.simulated_hosts import is_lab
-from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Health, Member, Node, Snapshot, SpareMember
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    Fault,
+    Health,
+    Member,
+    Node,
+    PoolMember,
+    Snapshot,
+    SpareMember,
+)
 from console.cluster.snapshot.machines import (
     MachineNodes,
     find_shared_machine,
@@ -303,6 +314,15 @@ def list_balancer_names(snapshot: Snapshot) -> list[str]:
     return [balancer.name for balancer in snapshot.balancers[:MAX_BALANCER_COLUMNS]]
 
 
+def present_impairment(impaired: Sequence[PoolMember]) -> Phrase:
+    """The one word for a server that is in service, but whose requests wait, fail or find no free connection."""
+    if all(entry.fault is Fault.STALLED for entry in impaired):
+        return Phrase("waiting", StatusLevel.WARNING)
+    if any(entry.fault for entry in impaired):
+        return Phrase("failing", StatusLevel.FAILED)
+    return Phrase("full", StatusLevel.WARNING)
+
+
 def present_pool_state(snapshot: Snapshot, server: AppServer, balancer: str) -> TableValue:
     """The state of one server on one balancer, over all backends."""
     pools = [pool for pool in server.entries if pool.balancer == balancer]
@@ -312,10 +332,7 @@ def present_pool_state(snapshot: Snapshot, server: AppServer, balancer: str) -> 
     if not pools or not all(pool.known for pool in pools):
         return Phrase("unknown", StatusLevel.UNKNOWN)
     if impaired := [pool for pool in pools if pool.serving and pool.is_impaired]:
-        if all(pool.fault is Fault.STALLED for pool in impaired):
-            return Phrase("waiting", StatusLevel.WARNING)
-        is_failing = any(pool.fault for pool in impaired)
-        return Phrase("failing", StatusLevel.FAILED) if is_failing else Phrase("full", StatusLevel.WARNING)
+        return present_impairment(impaired)
     states = {present_server_state(pool.admin, get_shown_check(pool)) for pool in pools}
     if len(states) == 1:
         return states.pop()

@@ -1,7 +1,7 @@
 """What each source reports about a node, and the impact of losing a failure domain."""
 
 from console.cluster.findings.database_access import list_access_findings
-from console.cluster.snapshot import AppServer, Balancer, Member, Snapshot
+from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
 from console.cluster.text import pluralize
 from console.cluster.verdict.topology import (
     FailureDomain,
@@ -58,7 +58,8 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
     else:
         kind = "member"
         conflict = describe_member_state_mismatch(snapshot, part)
-        source = f"syncs from {get_sync_source_name(snapshot, part) or 'no member'}"
+        without_source = "an unknown member" if part.health is Health.UNKNOWN else "no member"
+        source = f"copies from {get_sync_source_name(snapshot, part) or without_source}"
         role = "accepts writes" if snapshot.replica_set.primary is part else source
         state = Row("state", part.reason, classify_member(part.state, part.health))
         rows = [state, *present_peers(part), Row("role", f"{pluralize(part.votes, 'vote')}, {role}")]

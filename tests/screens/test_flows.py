@@ -45,6 +45,8 @@ FLOWS = {
         {"enter": "Not started", "ctrl+e enter": "Report: watchkeeper"},
     ),
 }
+MEMBERS = ("db1", "db2", "db3", "db4")
+"""Their sizes are read on request, because the console reads each for the first time at a random moment."""
 SCREENS = [f"flow-{name}-{picture}" for name in FLOWS for picture in ("plan", "result")]
 
 
@@ -59,13 +61,13 @@ def test_plan_and_result_are_as_approved(
         await driver.connect()
         await press_keys(driver, FLOWS[name].to_plan)
         # The checks show the age of their data: it is new, and the screen gets no later data until it is compared.
-        await app.feed.session.refresh("db2", "db4")
+        await app.feed.session.refresh(*MEMBERS)
         app.feed.refresh()
         with monkeypatch.context() as patch:
             patch.setattr(app.feed.change_signal, "publish", lambda _: None)
             await as_approved.check_all_sizes(driver, f"flow-{name}-plan")
         await press_keys(driver, FLOWS[name].to_result)
-        await app.feed.session.refresh("db2", "db4")
+        await app.feed.session.refresh(*MEMBERS)
         app.feed.refresh()
         monkeypatch.setattr(app.feed.change_signal, "publish", lambda _: None)
         await as_approved.check_all_sizes(driver, f"flow-{name}-result")

@@ -386,6 +386,10 @@ def _describe_state_change(key: str, before: str | None, after: str | None) -> s
         return f"{key.removesuffix(' health')} is now {after}"
     if after is None:
         return f"{key.removesuffix(' health')} is no longer {before}"
+    state_before, _, check_before = before.partition(", check ")
+    state_after, _, check_after = after.partition(", check ")
+    if check_before == check_after:
+        return f"{key} was {state_before}, is {state_after}"
     return f"{key} was {before}, is {after}"
 
 

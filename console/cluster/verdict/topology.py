@@ -15,7 +15,7 @@ from console.cluster.site_model.readings import State
 from console.cluster.site_model.site import read_site
 from console.cluster.site_model.worlds import list_worst_worlds
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Snapshot, SuccessState
-from console.cluster.text import format_grouped_by_value, join_names
+from console.cluster.text import format_grouped_by_value, join_names, pluralize
 from console.values.immutable import Immutable
 
 ClusterComponentT = TypeVar("ClusterComponentT", Balancer, AppServer, Member)
@@ -128,8 +128,14 @@ def _assess_domain(snapshot: Snapshot, name: str) -> FailureDomain:
     after = site.serve({**list_worst_worlds(site)[0], **dict.fromkeys(lost, State.DOWN)})
     left = min((len(pool.working) for pool in after.pools), default=0)
     in_service = f"{left} of {len(snapshot.app_servers)} servers in service"
+    if not after.pools:
+        in_service = "no load balancer is known to serve the clients"
     votes = describe_votes(snapshot, after.quorum or measure_quorum(snapshot.replica_set))
     remainder = f"{in_service}, {votes}"
+    members = snapshot.replica_set.members
+    parts: list[Balancer | AppServer | Member] = [*snapshot.managed_balancers, *snapshot.app_servers, *members]
+    if unread := [part for part in parts if part.health is Health.UNKNOWN and part.name not in lost]:
+        remainder += f" (the state of {pluralize(len(unread), 'other node')} is unknown)"
     return replace(
         domain,
         service_survives=service,

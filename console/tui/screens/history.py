@@ -156,13 +156,15 @@ class HistoryScreen(ListView[HistoryEntry]):
         what = Column("what", 24, 80, max_share=0.45)
         columns = Column("UTC", 5, 16), Column(""), what, Column("result", 12, expands=True)
         empty_text = "the journal has not been read" if self._history.problem else "nothing is known yet"
-        tabs = tuple(
-            Cell(f" {tab} {history.count_entries(self._history.entries, tab)} ", TAB_STYLES[tab == self._tab])
-            for tab in TABS
-        )
+        tabs = tuple(Cell(f" {self._label_tab(tab)} ", TAB_STYLES[tab == self._tab]) for tab in TABS)
         hint = Cell(f"  {get_keymap(self.app).keys.get('timeline.next', 'tab')} switches", styles.MUTED)
         self.show_table(TableData("HISTORY", hint, columns, rows, empty_text, tabs=tabs))
         redraw_text_blocks(self, "since")
+
+    def _label_tab(self, tab: str) -> str:
+        """With the number of its entries. A journal that was not read is not said to have none."""
+        count = history.count_entries(self._history.entries, tab)
+        return tab if self._history.problem and not count else f"{tab} {count}"
 
     def _draw_warnings(self, width: int) -> list[Content]:
         """What is missing, and what needs the operator."""

@@ -65,7 +65,7 @@ async def test_a_state_that_moved_after_the_plan_was_read_is_refused_with_the_di
         world.balancers["lb1"].admin_states["app", "app2"] = Admin.DRAIN
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.REFUSED
-        assert "lb1: app/app2 was ready, check up, is drain, check up" in last(run)
+        assert "lb1: app/app2 was ready, is drain" in last(run)
         assert world.command_log == []
 
 

@@ -238,8 +238,8 @@ def test_the_targets_and_values_that_are_offered() -> None:
     assert [step_down.list_targets(snapshot) for snapshot in (CALM, leaderless)] == [("db1",), ()]
     assert [step_down_to.list_successors(snapshot) for snapshot in (CALM, leaderless)] == [("db2", "db3"), ()]
     assert [step_down.read_current_values(snapshot, "", {})["to"].display_text for snapshot in (CALM, leaderless)] == [
-        "db1",
-        "none",
+        "db1 Primary",
+        "no Primary",
     ]
     assert step_down.read_current_values(DB3(priority=0), "", {})["to"].range_hint.startswith("db2;")
     assert find_action("freeze").list_targets(leaderless) == ("db1", "db2", "db3")

@@ -214,6 +214,8 @@ def _list_risks(snapshot: Snapshot, spare: SpareMember, votes: int) -> Iterator[
 
 def _list_notes(snapshot: Snapshot, spare: SpareMember, votes: int) -> tuple[str, ...]:
     deletion = f"The initial sync deletes all databases on {spare.name}."
+    if spare.databases == ():
+        deletion = f"The initial sync deletes nothing, because {spare.name} has no databases."
     duration = describe_sync_duration(snapshot.replica_set)
     data_note = (
         f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."

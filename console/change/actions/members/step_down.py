@@ -236,7 +236,7 @@ def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValu
     primary = snapshot.replica_set.primary
     eligible = [candidate.member for candidate in list_successors(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
-    current = primary.name if primary else "none"
+    current = f"{primary.name} Primary" if primary else "no Primary"
     return {"to": CurrentParameterValue(value="", range_hint=hint, display_text=current, is_optional=True)}
 
 

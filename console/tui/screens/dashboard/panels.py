@@ -35,7 +35,7 @@ CHART_MARKER_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "l
 HEALTHY_REDRAWS_PER_SPAN = 45
 """How often the trends of a healthy cluster change, every 20 s for 15 minutes: the bytes count on a slow line."""
 MAX_GRAPH_HEIGHT = 7
-GRAPH_LABEL_WIDTH = 22
+GRAPH_LABEL_WIDTH = len(" response time unknown ")
 NO_DOMAIN_LABEL = "no domain"
 SERVER_GRID_TITLE = "SERVERS BY FAILURE DOMAIN"
 
@@ -116,8 +116,10 @@ def _draw_graph(curve: Series, now_s: float, width: int, height: int) -> list[Co
 
 
 def _draw_sparklines(curves: Sequence[Series], now_s: float, width: int) -> Content:
-    """One line with the current values and small graphs."""
+    """One line with the current values and small graphs; without the last values if it is too short for all."""
     labels = [(f" {curve.title.split()[0]} ", format_latest_value(curve)) for curve in curves]
+    if len(curves) > 1 and sum(len(title) + len(value.text) + 1 for title, value in labels) - 1 > width:
+        return _draw_sparklines(curves[:-1], now_s, width)
     room = (width - sum(len(title) + len(value.text) + 2 for title, value in labels)) // len(curves)
     cells: list[Cell] = []
     for (title, value), curve in zip(labels, curves, strict=True):

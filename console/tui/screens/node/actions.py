@@ -30,6 +30,7 @@ from console.tui.view import catch_errors
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import Cell, cut_lines, draw_line, draw_note, draw_paragraph
+from console.tui.widgets.table import CURSOR_SYMBOL
 
 MAX_NAMES_IN_TITLE = 4
 MAX_FILTER_LENGTH = 30
@@ -65,7 +66,8 @@ class ActionMenu(ModalScreen[str | None]):
         self._cluster_changed = asyncio.Event()
         if len(targets) == 1:
             self._check_actions()
-        self._options = OptionList(*self._make_options(), compact=True)
+        self._options = OptionList(compact=True)
+        self._options.add_options(self._make_options())
         self._options.can_focus = False  # this screen handles all keys, in the order in which they were typed
         self._preselected = self._preselect()
         self._options.highlighted = self._preselected
@@ -80,8 +82,9 @@ class ActionMenu(ModalScreen[str | None]):
     def on_mount(self) -> None:
         """Follow the cluster: it decides which actions are available."""
         self._arrange()
-        for name in ("scroll_y", "virtual_size", "highlighted"):
+        for name in ("scroll_y", "virtual_size"):
             self.watch(self._options, name, self._redraw_footer)
+        self.watch(self._options, "highlighted", self._show)
         if len(self._targets) > 1:
             self._feed.change_signal.subscribe(self, lambda _: self._cluster_changed.set())
             self.run_worker(self._check_in_thread())
@@ -124,7 +127,8 @@ class ActionMenu(ModalScreen[str | None]):
         self._listed = filter_actions(self._offers, typed)
         self._options.set_options(self._make_options())
         self._options.highlighted = 0 if typed else self._preselected
-        redraw_text_blocks(self, "asks", "script")
+        redraw_text_blocks(self, "asks")
+        self._show()
 
     def _draw_title(self, _: int) -> list[Content]:
         hint = Cell("Type a name, or select with Up and Down", styles.MUTED)
@@ -219,17 +223,19 @@ class ActionMenu(ModalScreen[str | None]):
 
     def _show(self) -> None:
         for options in self.query(OptionList):  # none while the menu closes
-            for action in self._listed:
-                if options.get_option(action.name).prompt != (prompt := self._draw_action(action)):
+            for action, option in zip(self._listed, options.options, strict=False):  # none while a filter refills it
+                if option.prompt != (prompt := self._draw_action(action)):
                     options.replace_option_prompt(action.name, prompt)
         self._redraw_footer()
 
     def _draw_action(self, action: Action) -> Content:
-        """One line, which the list cuts."""
+        """One line, which the list cuts. As in a table, the selected one has a mark, and not only a colour."""
+        selected = self._options.highlighted_option
+        mark = draw_line(CURSOR_SYMBOL if selected and selected.id == action.name else " ")
         label = get_action_label(action).ljust(max(len(get_action_label(other)) for other in self._offers) + 2)
         if refusal := self._refusals.get(action.name):
-            return draw_note(f"{label}unavailable: {refusal}".replace("`", ""))
-        return draw_line(Cell(label, styles.BOLD), "checking…" if refusal is None else action.description)
+            return mark + draw_note(f"{label}unavailable: {refusal}".replace("`", ""))
+        return mark + draw_line(Cell(label, styles.BOLD), "checking…" if refusal is None else action.description)
 
 
 def format_targets(targets: tuple[str, ...]) -> str:

@@ -378,9 +378,10 @@ class RunbookPreviewScreen(Form[None]):
             command = shell.draw_wrapped_command(self.clipboard_text, width)
             return [*dry_run, draw_heading("EQUIVALENT COMMAND", width), command]
         lines = draw_summary(self._runbook, "" if self._resumed else self._estimate, stages, width)
+        limits = [row._replace(value=f"· {row.value}") for row in present_limits(self._runbook)]
         sections = (
             Section("Machines, in this order", self._machine_rows),
-            Section("When to use it", present_limits(self._runbook)),
+            Section("When to use it", limits),
         )
         for section in sections:
             lines += [Content(""), *draw_sections([section], width)] if section.rows else []

@@ -267,6 +267,8 @@ class RunbookRunScreen(Screen[None]):
             self.query_one("#field-confirm").display = bool(self._question.text_to_type) and not self._stale_reason
             if was_stale and not self._stale_reason:
                 self._reset_form()  # the hidden field has lost the focus, so the letters of a name would be commands
+        has_ended = self._driver.run is not None and not self._driver.is_active
+        self.query_one("#state").display = bool(self._driver.problem) or not has_ended
         redraw_text_blocks(self, "text", "state")
         self._runbook_layout.show_cluster(self._mark_nodes())
         self._runbook_layout.widen_page(self._shows_details)

@@ -165,10 +165,24 @@ def test_a_former_member_of_this_set_continues_from_its_data() -> None:
     assert any("continues from its data" in note for note in made.notes)
 
 
-def test_a_note_warns_of_what_the_initial_sync_deletes() -> None:
-    [note, _] = plan(with_spare(calm())).notes
-    assert "deletes all databases on db4" in note
+@pytest.mark.parametrize(
+    ("databases", "words"),
+    [
+        ((), "deletes nothing, because db4 has no databases"),
+        ((("shop", 2**20),), "deletes all databases on db4"),
+        (None, "deletes all databases on db4"),
+    ],
+)
+def test_a_note_warns_of_what_the_initial_sync_deletes(databases: Any, words: str) -> None:
+    [note, _] = plan(with_spare(calm(), databases=databases)).notes
+    assert words in note
     assert "The speed is unknown until it runs: 100 MiB/s to 5 MiB/s would take 102 s to 34 min" in note
+
+
+def test_a_small_copy_is_not_said_to_need_a_rate_of_zero() -> None:
+    snapshot = with_members(calm(), *(replace(member, data_bytes=4096) for member in calm().replica_set.members))
+    [check] = [check for check in plan(with_spare(snapshot)).checks if check.name.startswith("oplog window")]
+    assert check.actual.endswith("needs less than 1 KiB/s")
 
 
 @pytest.mark.parametrize(

@@ -222,9 +222,7 @@ def test_the_hash_depends_on_the_state_that_the_plan_was_made_from() -> None:
     before, moved = plan(calm()), plan(with_pools(calm(), "app2", balancer="lb1", admin=Admin.MAINT))
     assert before.hash == plan(calm()).hash
     assert before.hash != moved.hash
-    assert before.describe_difference(moved) == "lb1: app/app2 was ready, check up, is maint, check up; " + (
-        "lb1: web/app2 was ready, check up, is maint, check up"
-    )
+    assert before.describe_difference(moved) == "lb1: app/app2 was ready, is maint; lb1: web/app2 was ready, is maint"
 
 
 def test_the_steps_that_differ_are_named_if_the_state_is_the_same() -> None:
