@@ -95,6 +95,7 @@ class ReplicaSetState:
     """The default write concern set by an administrator; empty: MongoDB derives it from the configuration."""
     freeze_seconds_by_member: dict[str, int] = field(default_factory=dict)
     """The seconds for which each member was frozen."""
+    _freeze_began_s: dict[str, float] = field(default_factory=dict)
     reconfig_refusal_reason: str = ""
     """The error for every reconfiguration; empty: none."""
     loses_member_responses: bool = False
@@ -227,6 +228,13 @@ class ReplicaSetState:
             asyncio.get_running_loop().call_later(self.election_duration_s, self._elect_any)
         self._notify()
 
+    def freeze_member(self, name: str, seconds: int) -> None:
+        """The member cannot be elected for this time; 0 ends its freeze."""
+        self.freeze_seconds_by_member.pop(name, None)
+        if seconds:
+            self.freeze_seconds_by_member[name] = seconds
+            self._freeze_began_s[name] = time.monotonic()
+
     def _elect_any(self) -> None:
         successor = self.find_successor(None, float("inf"))
         if self.primary is None and successor is not None:
@@ -234,9 +242,13 @@ class ReplicaSetState:
 
     def _is_electable(self, member: MemberConfig) -> bool:
         name = to_member_name(member.address)
-        if name in self.syncing_members or name in self.stale_members or name in self.freeze_seconds_by_member:
+        if name in self.syncing_members or name in self.stale_members or self._is_frozen(name):
             return False
         return member.votes > 0 and member.priority > 0 and not member.newly_added and self.is_up(name)
+
+    def _is_frozen(self, name: str) -> bool:
+        seconds = self.freeze_seconds_by_member.get(name)
+        return seconds is not None and time.monotonic() - self._freeze_began_s[name] < seconds
 
     def _start_sync(self, name: str) -> None:
         self.syncing_members.add(name)

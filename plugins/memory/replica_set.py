@@ -67,7 +67,7 @@ class MemoryReplicaSet(MemoryMaintenance):
         if successor is None:
             raise Refused("MongoDB refused: No electable secondaries caught up")
         if world.member_commands_take_effect:
-            world.freeze_seconds_by_member[world.primary] = period_s
+            world.freeze_member(world.primary, period_s)
             await world.hand_over_primary(successor)
         self._raise_if_answer_lost(address)
 
@@ -123,7 +123,6 @@ class MemoryReplicaSet(MemoryMaintenance):
         return f"force on {address}: {difference(before, after)}"
 
     async def freeze(self, address: str, seconds: int) -> None:
-        """Freeze a member; a simulated freeze never expires."""
         world = self.world
         name = to_member_name(address)
         world.command_log.append(self.freeze_command(address, seconds))
@@ -132,8 +131,7 @@ class MemoryReplicaSet(MemoryMaintenance):
         if not world.is_up(name):
             raise Unclear(f"the connection to {address} was lost after the command was sent")
         if world.member_commands_take_effect:
-            world.freeze_seconds_by_member.pop(name, None)
-            world.freeze_seconds_by_member |= {name: seconds} if seconds else {}
+            world.freeze_member(name, seconds)
         self._raise_if_answer_lost(address)
 
     def freeze_command(self, address: str, seconds: int) -> str:

@@ -186,6 +186,15 @@ async def test_a_step_down_is_done_when_the_set_elects_the_chosen_member_by_itse
         assert (world.primary, world.config) == ("db3", before)
 
 
+async def test_a_former_primary_can_take_over_again_after_its_period(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        assert await finished(start(session, "step-down", "", to="db3")) is Outcome.DONE
+        await asyncio.sleep(world.freeze_seconds_by_member["db1"] + 30)
+        run = start(session, "step-down", "", to="db1")
+        assert await finished(run) is Outcome.DONE, last(run)
+        assert world.primary == "db1"
+
+
 async def test_a_freeze_is_done_by_its_answer(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = start(session, "freeze", "db2", seconds=300)
