@@ -233,7 +233,7 @@ def test_a_second_election_is_confirmed_with_a_name_as_on_the_screens(typing: Ty
     operator.type("set-priority db3 --priority 0.5 --reason test")
     question = operator.read_until("Type prompt-again to confirm: ")
     assert "warning: The replica set was changed" in question
-    assert "That is why another election needs a typed name." in question
+    assert "That is why this change needs a typed name." in question
     operator.type("prompt-again")
     operator.read_until(": done")
 

@@ -79,7 +79,7 @@ def find_required_confirmation(
         state = "" if change.finished else ", and its run has not ended"
         age = format_rounded_duration(change.ago_s)
         last_change = f"The replica set was changed {age} ago ({change.what} by {change.by}){state}."
-        warning = f"{last_change} That is why another election needs a typed name."
+        warning = f"{last_change} That is why this change needs a typed name."
         return RequiredConfirmation(plan=plan, text_to_type=name, warning=warning, skip_cooldown=True)
     if (lease := snapshot.expired_lease) and lease.run != own_run:
         warning = f"This takes over the lease of {lease.owner}, whose change did not finish ({lease.says})."

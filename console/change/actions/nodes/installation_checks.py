@@ -35,7 +35,8 @@ def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInsta
             return plan
         if supports(plugins.health, DescribesApplication):
             return replace(plan, notes=(_describe_unchecked_key(plan.target, NO_SSH_ACCESS_REASON), *plan.notes))
-        note = f"The key and version of {plan.target} were NOT compared with the other servers: {NO_APPLICATION_FIX}."
+        subject = f"The encryption key and version of {plan.target}"
+        note = f"{subject} were NOT compared with the other servers: {NO_APPLICATION_FIX}."
         return replace(plan, notes=(note, *plan.notes))
     unread = NOT_READ_YET_REASON if plan.target in plugins.installation_readers else NO_SSH_ACCESS_REASON
     own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=unread)
