@@ -111,7 +111,7 @@ async def test_the_successor_of_the_primary_can_be_chosen_in_the_form() -> None:
     async with opened(StillSession(calm())) as pilot:
         pilot.app.navigator.open_plan("step-down", "db1")
         await pilot.pause()
-        assert (pilot.read("now-to"), pilot.read("says-to")) == ("db1", "db2 or db3; empty: by election")
+        assert (pilot.read("now-to"), pilot.read("says-to")) == ("db1 Primary", "db2 or db3; empty: by election")
         await pilot.press("shift+tab", *"db3")
         assert "Step down db1 in favour of db3" in pilot.read("title")
         assert "Primary db1 → db3" in pilot.read("text")
