@@ -110,7 +110,7 @@ async def test_the_menu_offers_nothing_before_it_is_checked() -> None:
     session = StillSession(with_balancer(calm(), "lb1", age_s=OLD_S))
     async with opened(session) as pilot:
         pilot.app.navigator.open_action_menu(("app2",))
-        await pilot.until(lambda: any("drain " in line and "checking…" in line for line in pilot.lines))
+        await pilot.until(lambda: any("▌drain " in line and "checking…" in line for line in pilot.lines))
         await show(pilot, session, calm())
         assert not any("checking…" in line for line in pilot.lines)
 
