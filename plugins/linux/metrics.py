@@ -47,15 +47,19 @@ class HostMetrics(Fact[tuple[api.HostView, CpuTime | None]]):
 
 
 class RootDisk(Fact[tuple[int, int]]):
-    """The size of the root file system, and its used part, in bytes."""
+    """The usable size of the root file system, and its used part, in bytes.
+
+    The blocks that are reserved for root do not count, because a service finds the disk full without them.
+    """
 
     def make_argv(self) -> Sequence[str]:
         return "df", "-P", "-k", "/"
 
     def parse(self, result: api.Completed) -> tuple[int, int]:
         [line] = [line for line in result.stdout.splitlines() if line.endswith(" /")]
-        _, size_kib, used_kib, _, _, _ = line.rsplit(maxsplit=5)
-        return _parse_int(size_kib) * 1024, _parse_int(used_kib) * 1024
+        _, _, used_kib, available_kib, _, _ = line.rsplit(maxsplit=5)
+        used_bytes = _parse_int(used_kib) * 1024
+        return used_bytes + _parse_int(available_kib) * 1024, used_bytes
 
 
 def parse_host_view(node: str, text: str) -> api.HostView:

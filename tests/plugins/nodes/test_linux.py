@@ -103,11 +103,16 @@ async def test_every_fact_is_read_in_its_unit() -> None:
     assert (view.node, view.health, view.reason) == ("app1", Health.UP, "")
     assert (view.cpus, view.load1) == (4, 0.42)
     assert (view.memory_bytes, view.memory_used_bytes) == (8_000_000 * 1024, 2_000_000 * 1024)
-    assert (view.disk_bytes, view.disk_used_bytes) == (1_000_000 * 1024, 250_000 * 1024)
+    assert (view.disk_bytes, view.disk_used_bytes) == (950_000 * 1024, 250_000 * 1024)
+
+
+async def test_a_root_disk_is_full_when_only_the_blocks_for_root_are_left() -> None:
+    view = await look(Host(SAID.replace("250000    700000      27%", "950000         0     100%")))
+    assert view.disk_used_bytes == view.disk_bytes == 950_000 * 1024
 
 
 async def test_a_device_with_a_space_in_its_name_moves_no_column() -> None:
-    assert (await look(Host(SAID.replace("/dev/sda1", "//nas/my share")))).disk_bytes == 1_000_000 * 1024
+    assert (await look(Host(SAID.replace("/dev/sda1", "//nas/my share")))).disk_bytes == 950_000 * 1024
 
 
 @pytest.mark.parametrize("line", range(8))
@@ -161,7 +166,8 @@ async def test_this_machine_can_be_read() -> None:
     assert view.health is Health.UP
     assert view.cpus is not None
     assert view.memory_bytes is not None
-    assert view.disk_bytes == shutil.disk_usage("/").total
+    disk = shutil.disk_usage("/")
+    assert view.disk_bytes == pytest.approx(disk.used + disk.free, rel=0.01)  # other tests write meanwhile
 
 
 async def used(plugin: Linux, *looks: tuple[str, str]) -> list[float | None]:
