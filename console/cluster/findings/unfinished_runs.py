@@ -58,8 +58,8 @@ def report_unfinished_changes(cluster: str, changes: Iterable[UnfinishedChange])
     scope=DiagnosisScope.ON_DEMAND,
 )
 def report_blocking_run(subject: str, change: UnfinishedChange) -> Iterator[Finding]:
-    """A run has failed and could not be rolled back, or its console has died. It blocks other changes of its target."""
-    state = "failed and was not rolled back" if change.outcome is Outcome.UNKNOWN else "is unfinished"
+    """A run has ended with an unknown result, or its console has died. It blocks other changes of its target."""
+    state = "ended with an unknown result" if change.outcome is Outcome.UNKNOWN else "is unfinished"
     yield change.make_finding(subject, state)
 
 

@@ -38,7 +38,7 @@ async def test_a_restart_whose_service_does_not_start(
     for snapshot in (session.snapshot, await read_elsewhere(session, tmp_path)):
         [finding] = list_run_findings(snapshot)
         assert finding.key == ("run-unfinished", "app2")
-        assert finding.message.startswith("The run 'restart app2' failed and was not rolled back.")
+        assert finding.message.startswith("The run 'restart app2' ended with an unknown result.")
         assert f"journal resume {run.id}" in finding.message
         assert assess_cluster(snapshot).condition is Condition.DEGRADED
         steps = [suggest_next_step(other, snapshot) for other in snapshot.findings if other.subject == "app2"]
