@@ -269,7 +269,7 @@ def test_the_duration_of_a_stage_is_shown_after_its_first_run(tmp_path: Path, fo
     watchkeeper(tmp_path, "runbook", "run", "words", *words)
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "words", "--cluster", memory)
     assert "    took under 1 s (once before)" in out.splitlines()
-    assert out.splitlines()[-1].endswith("from earlier runs of 2 of 2 stages")
+    assert out.splitlines()[-1].endswith(", from earlier runs")
 
 
 def test_a_report_is_one_html_file_and_its_screens_are_separate_files(

@@ -92,16 +92,16 @@ class Estimate(Immutable):
 
     @property
     def summary(self) -> str:
-        """The total as text, with the number of stages that it covers."""
+        """The total as text. It does not count the stages, because the screens list only those that apply."""
         if not self.estimated_stage_count:
             return "unknown: no earlier runs"
         if not self.has_total:
-            return f"unknown: earlier runs cover only {self.estimated_stage_count} of {len(self.stages)} stages"
+            return "unknown: some stages have no earlier run"
         min_s = sum(duration.min_s * count for duration, count in self._list_known())
         max_s = sum(duration.max_s * count for duration, count in self._list_known())
         spread = _format_range(min_s, max_s)
-        rest = "" if self.estimated_stage_count == len(self.stages) else "; the others are unknown"
-        basis = f"from earlier runs of {self.estimated_stage_count} of {len(self.stages)} stages{rest}"
+        is_complete = self.estimated_stage_count == len(self.stages)
+        basis = "from earlier runs" if is_complete else "without the stages that have no earlier run"
         return f"{_format_seconds(self.median_s)}{f' ({spread})' if spread else ''}, {basis}"
 
     def _list_known(self) -> list[tuple[DurationStats, int]]:

@@ -66,7 +66,7 @@ def test_the_total_counts_each_target_and_shows_how_much_is_measured() -> None:
     found = estimate_duration(one_run(Told(), "a", 10).records, RUNBOOK)
     assert (found.estimated_stage_count, len(found.stages)) == (3, 4)
     assert round(found.median_s, 1) == 0.1 + 2 * (10 + 60)
-    assert found.summary == "unknown: earlier runs cover only 3 of 4 stages"
+    assert found.summary == "unknown: some stages have no earlier run"
     assert found.stages[3].summary == "unknown"
 
 
@@ -92,7 +92,7 @@ def test_there_is_a_total_only_when_every_change_was_measured() -> None:
     assert format_estimate(estimate_duration(told.records, runbook)) == "-"
     found = estimate_duration(told.action("r2", "add-server", "app4", 30).records, runbook)
     assert format_estimate(found) == "about 36 s"
-    assert found.summary == "36 s, from earlier runs of 2 of 5 stages; the others are unknown"
+    assert found.summary == "36 s, without the stages that have no earlier run"
 
 
 def test_without_history_there_is_no_estimate() -> None:
