@@ -47,6 +47,7 @@ from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.node import format_size
 from console.cluster.snapshot.questions import CacheQuestion, DiskQuestion
+from console.cluster.text import join_names
 from console.values.abridged import Abridged
 from console.values.bytesize import ByteSize, format_bytes, format_exact_bytes
 
@@ -64,7 +65,7 @@ def _has_workers(snapshot: Snapshot, target: str) -> bool:
     return node is None or node.size is None or node.size.workers is not None
 
 
-PARAMETERS = (
+SIZE_PARAMETERS = (
     Parameter(
         name="memory",
         value_type=ByteSize,
@@ -110,8 +111,8 @@ PARAMETERS = (
         applies_to=lambda snapshot, target: (node := snapshot.find_node(target)) is None or node.has_disk_config,
         omit_default_from_plan=True,
     ),
-    *service.PARAMETERS,
 )
+PARAMETERS = (*SIZE_PARAMETERS, *service.PARAMETERS)
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -119,7 +120,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     roles = service.find_node_components(snapshot, target)
     disk_bytes = int(parameters["disk"])
     node = roles.node
-    wanted = _compute_size_change(roles, parameters)
+    wanted = _compute_size_change(snapshot, roles, parameters)
     disk = plan_disk_resize(snapshot, node, disk_bytes)
     cache = None
     is_only_disk = wanted == Size() and (disk_bytes or (node.has_disk_config and not node.has_size_config))
@@ -231,7 +232,9 @@ def _format_title_size(wanted: Size, parameters: Mapping[str, ParameterValue]) -
     return format_size(replace(wanted, cache_bytes=cache), memory_suffix="")
 
 
-def _compute_size_change(roles: service.NodeComponents, parameters: Mapping[str, ParameterValue]) -> Size:
+def _compute_size_change(
+    snapshot: Snapshot, roles: service.NodeComponents, parameters: Mapping[str, ParameterValue]
+) -> Size:
     """The values that differ from the current ones."""
     size = roles.node.size
     memory = int(parameters["memory"])
@@ -249,7 +252,8 @@ def _compute_size_change(roles: service.NodeComponents, parameters: Mapping[str,
     if size is None:
         return requested
     if requested == Size() and not parameters["disk"]:
-        fix = "enter a value for memory, cpus, cache, workers or disk (--memory 8GiB)"
+        names = (parameter.name for parameter in SIZE_PARAMETERS if parameter.applies_to(snapshot, roles.node.name))
+        fix = f"enter a value for {join_names(names, 'or')}, such as `--memory 8GiB`"
         raise PlanError(f"No new size for {roles.node.name}: {fix}")
     changed = (name for name in Size.__struct_fields__ if getattr(requested, name) != getattr(size, name))
     return Size(**{name: getattr(requested, name) for name in changed})
