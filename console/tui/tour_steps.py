@@ -64,15 +64,15 @@ def list_tour_steps(before: Snapshot) -> tuple[TourStep, ...]:
             is_done=lambda now: _has_state(now, Admin.READY),
         ),
         TourStep(
-            goal="Give a server more memory",
-            command="resize app3",
+            goal="Give a member more memory",
+            command="resize db3",
             key_id="dashboard.resize",
-            row="app3",
-            value_by_field={"memory": "2GiB"},
+            row="db3",
+            value_by_field={"memory": "3GiB"},
             is_done=has_other_memory,
         ),
         TourStep(
-            goal="Roll that back", command="resize app3 --memory 1GiB", key_id=ROLLBACK_KEY_ID, is_done=has_other_memory
+            goal="Roll that back", command="resize db3 --memory 2GiB", key_id=ROLLBACK_KEY_ID, is_done=has_other_memory
         ),
         TourStep(
             goal="Add a secondary", command="add-secondary db4", key_id="dashboard.add-secondary", is_done=_has_db4
@@ -121,7 +121,7 @@ def _has_state(snapshot: Snapshot, admin: Admin) -> bool:
 
 
 def _get_memory_bytes(snapshot: Snapshot) -> int | None:
-    return node.size.memory_bytes if (node := snapshot.find_node("app3")) and node.size else None
+    return node.size.memory_bytes if (node := snapshot.find_node("db3")) and node.size else None
 
 
 def _has_db4(snapshot: Snapshot) -> bool:

@@ -34,9 +34,10 @@ def list_named_keys(lines: list[str]) -> list[str]:
     """The keys that the instruction on this screen asks for; none if it only asks to watch."""
     instruction = read_instruction(lines)
     if match := re.search(r"select (\w+) with the arrow keys", instruction):
-        rows = [number for number, line in enumerate(lines) if re.match(rf".{{0,3}}{match[1]} ", line)]
-        cursor = next(number for number, line in enumerate(lines) if "▌" in line)
-        return ["down" if rows[0] > cursor else "up"] * abs(rows[0] - cursor)
+        rows = [line for line in lines if re.match(r".(lb|app|db)\d ", line)]
+        goal = next(number for number, row in enumerate(rows) if row[1:].startswith(match[1]))
+        cursor = next(number for number, row in enumerate(rows) if "▌" in row)
+        return ["down" if goal > cursor else "up"] * abs(goal - cursor)
     text = match[1] if (match := re.search(r"[Tt]ype (.*) and press", instruction)) else ""
     if text == "the name that is shown":
         text = re.findall(r"confirm .*type (\S+)", "\n".join(lines))[0]
