@@ -4,7 +4,16 @@ from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series
 from console.tui.chart_history import ChartHistory
 from console.tui.terminal.glyphs import ASCII_CHARSET
-from console.tui.widgets.chart import compute_column_peaks, draw_chart, draw_time_axis, format_number, round_axis_max
+from console.tui.widgets import styles
+from console.tui.widgets.chart import (
+    LEVEL_STYLES,
+    compute_column_peaks,
+    draw_chart,
+    draw_plot,
+    draw_time_axis,
+    format_number,
+    round_axis_max,
+)
 from tests.cluster.pictures import calm
 from tests.tui.samples import samples
 
@@ -52,6 +61,20 @@ def test_0_is_drawn_at_the_bottom_and_a_gap_is_empty() -> None:
     assert set(bottom[:29]) == {"▁"}
     assert bottom[31:49].strip() == ""
     assert set(bottom[51:]) == {"▁"}
+
+
+def test_the_colour_gets_stronger_with_the_height() -> None:
+    lines = draw_plot(series(*[100.0] * 180), NOW_S, 20, len(LEVEL_STYLES))
+    assert [cell.style for line in reversed(lines) for cell in line] == list(LEVEL_STYLES)
+    [line] = draw_plot(series(*[1.0] * 90, *[100.0] * 90), NOW_S, 20, 1)
+    assert [cell.style for cell in line] == [LEVEL_STYLES[0], LEVEL_STYLES[-1]]
+
+
+def test_only_a_resource_that_is_nearly_used_up_has_the_colour_of_a_warning() -> None:
+    values = [*[80.0] * 90, *[95.0] * 90]
+    bottom = draw_plot(series(*values, most=100.0), NOW_S, 20, 3)[-1]
+    assert [(len(cell.text), cell.style) for cell in bottom] == [(10, LEVEL_STYLES[0]), (10, styles.WARNING)]
+    assert styles.WARNING not in {cell.style for line in draw_plot(series(*values), NOW_S, 20, 3) for cell in line}
 
 
 def test_a_peak_is_not_lost_between_columns() -> None:

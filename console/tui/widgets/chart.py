@@ -10,6 +10,7 @@ from textual.content import Content
 
 from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import DataPoint, Series
+from console.presentation.tiers import USAGE_WARNING_SHARE
 from console.tui.chart_history import format_span
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_line
@@ -20,7 +21,8 @@ MAX_SAMPLE_GAP_S = 3 * SAMPLE_INTERVAL_S
 EVENT_MARKER_SYMBOL = "▲"
 BLOCKS = " ▁▂▃▄▅▆▇█"
 """By their height in eighths of a line."""
-CHART_STYLE = "$primary 55%"
+LEVEL_STYLES = ("$primary 40%", "$primary 55%", "$primary 70%", "$primary 85%", "$primary")
+"""From the bottom of a chart to its top."""
 FAILURE_STYLE = "$error"
 
 
@@ -66,21 +68,33 @@ def _join_equal_styles(cells: Sequence[Cell]) -> list[Cell]:
 
 
 def draw_plot(series: Series, now_s: float, width: int, height: int) -> list[list[Cell]]:
-    """The lines of an area chart. Failures are red, and the times without any are grey."""
-    rows = plot_series(series, now_s, width, height)
-    if not series.counts_failures:
-        return [[Cell(row, CHART_STYLE)] for row in rows]
-    peaks = compute_column_peaks(series.points, now_s, width, series.span_s)
-    colours = [FAILURE_STYLE if peak else "$frame" for peak in peaks]
-    return [_join_equal_styles(list(map(Cell, row, colours))) for row in rows]
+    """The lines of an area chart; 0 is an eighth of a line high, to differ from a gap.
 
-
-def plot_series(series: Series, now_s: float, width: int, height: int) -> list[str]:
-    """The lines of an area chart; 0 is an eighth of a line high, to differ from a gap."""
+    The colour gets stronger with the height: from line to line, or from column to column in a chart of one line.
+    """
     top = _find_axis_max(series)
     peaks = compute_column_peaks(series.points, now_s, width, series.span_s)
     eighths = [0 if peak is None else max(1, round(8 * height * peak / top)) for peak in peaks]
-    return ["".join(BLOCKS[max(0, min(8, n - 8 * row))] for n in eighths) for row in reversed(range(height))]
+    shares = [(peak or 0) / top for peak in peaks]
+    special_styles = [_find_special_style(series, share) for share in shares]
+    lines = []
+    for row in reversed(range(height)):
+        blocks = [BLOCKS[max(0, min(8, count - 8 * row))] for count in eighths]
+        level_styles = map(_get_level_style, shares) if height == 1 else [_get_level_style(row / (height - 1))] * width
+        colours = (special or level for special, level in zip(special_styles, level_styles, strict=True))
+        lines.append(_join_equal_styles(list(map(Cell, blocks, colours))))
+    return lines
+
+
+def _find_special_style(series: Series, share: float) -> str:
+    """Failures are red, and the times without any are grey. A resource that is nearly used up is a warning."""
+    if series.counts_failures:
+        return FAILURE_STYLE if share else "$frame"
+    return styles.WARNING if series.maximum and share > USAGE_WARNING_SHARE else ""
+
+
+def _get_level_style(share: float) -> str:
+    return LEVEL_STYLES[min(floor(share * len(LEVEL_STYLES)), len(LEVEL_STYLES) - 1)]
 
 
 def draw_bar(share: float, width: int) -> str:
