@@ -51,8 +51,8 @@ def draw_paragraph(
 
     Commands in backticks are drawn in bold instead, unless the text is `verbatim`: a log line or a shell command.
     """
-    commands = [] if verbatim else QUOTED_COMMAND_PATTERN.findall(text)
-    text = QUOTED_COMMAND_PATTERN.sub(r"\1", text) if commands else text
+    quotes = [] if verbatim else list(QUOTED_COMMAND_PATTERN.finditer(text))
+    text = QUOTED_COMMAND_PATTERN.sub(r"\1", text) if quotes else text
     prefix = Cell(prefix) if isinstance(prefix, str) else prefix
     cells = [prefix] if isinstance(prefix, Cell) else list(prefix)
     prefix_width = sum(cell_len(cell.text) for cell in cells)
@@ -65,10 +65,18 @@ def draw_paragraph(
     ) or [""]
     first_line = draw_line(*cells, Cell(rows[0][prefix_width:], style))
     lines = Content("\n").join([first_line, *(draw_line(" " * margin, Cell(row[margin:], style)) for row in rows[1:])])
-    for command in commands:
-        words = r"\s+".join(map(re.escape, command.split()))
-        lines = lines.highlight_regex(rf"(?<![\w-]){words}(?![\w-])", style="bold")
+    for quote in quotes:
+        lines = _highlight_quote(lines, quote, sum(len(cell.text) for cell in cells))
     return lines
+
+
+def _highlight_quote(lines: Content, quote: re.Match[str], text_start: int) -> Content:
+    """The wrapped lines with the quoted words in bold. The same words elsewhere in the text stay as they are."""
+    words = r"\s+".join(map(re.escape, quote[1].split()))
+    pattern = re.compile(rf"(?<![\w-]){words}(?![\w-])")
+    earlier_count = len(pattern.findall(quote.string, 0, quote.start()))
+    matches = list(pattern.finditer(lines.plain, text_start))
+    return lines.stylize("bold", *matches[earlier_count].span()) if earlier_count < len(matches) else lines
 
 
 def draw_heading(text: str, width: int) -> Content:
