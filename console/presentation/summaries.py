@@ -48,7 +48,7 @@ def summarize_service(service: ServiceAvailability, *, figures: bool) -> list[Ph
 def list_tolerance_texts(limit: FaultTolerance) -> list[str]:
     """`can lose 1 balancer, 2 servers, 1 member`, then shorter forms; or the machines, if they have several roles.
 
-    The shorter forms have the tiers without a condition, and only the weakest tier. They end with an ellipsis.
+    The shorter forms have the tiers without a condition, and only the weakest tier.
     """
     condition = " (if clients switch)" if limit.must_clients_switch else ""
     if limit.machines is not None:
@@ -60,10 +60,7 @@ def list_tolerance_texts(limit: FaultTolerance) -> list[str]:
         del counts["balancer"]
     unconditional = [tier for tier in counts if not (condition and tier == "balancer")]
     forms = counts, unconditional, [min(reversed(counts), key=counts.__getitem__)]
-    return [
-        f"can lose {', '.join(texts[tier] for tier in form)}{', …' if len(form) < len(counts) else ''}"
-        for form in forms
-    ]
+    return [f"can lose {', '.join(texts[tier] for tier in form)}" for form in forms]
 
 
 def count_serving(snapshot: Snapshot) -> Phrase:
@@ -73,9 +70,17 @@ def count_serving(snapshot: Snapshot) -> Phrase:
     return _summarize_ratio(serving, len(snapshot.app_servers), "serving", some_unknown)
 
 
-def count_healthy(nodes: Sequence[Balancer | Node], label: str) -> Phrase:
+def count_healthy(nodes: Sequence[Node], label: str) -> Phrase:
     healths = [node.health for node in nodes]
     return _summarize_ratio(healths.count(Health.UP), len(nodes), label, Health.UNKNOWN in healths)
+
+
+def count_balancers(balancers: Sequence[Balancer]) -> Phrase:
+    """One that runs, but lets no client in, does not count as up."""
+    running = [balancer for balancer in balancers if balancer.health is Health.UP]
+    blocking = sum(any(frontend.is_blocking_clients for frontend in each.facts.frontends) for each in running)
+    some_unknown = any(balancer.health is Health.UNKNOWN for balancer in balancers)
+    return _summarize_ratio(len(running) - blocking, len(balancers), "up", some_unknown)
 
 
 def count_votes(replica_set: ReplicaSet) -> Phrase:

@@ -24,7 +24,7 @@ CONFIRM_FIELD_NAME = "confirm"
 """The name of the field for the confirmation text: Enter in it starts the action."""
 WIDTH_BREAKPOINTS = [(0, "-narrow"), (76, "-roomy")]
 """Widths in columns; on a narrow screen, the note beside a field takes less room."""
-REASON_HINT = "for the journal"
+REASON_HINT = "required"
 KEY_HANDLING_TIMEOUT_S = 2.0
 
 

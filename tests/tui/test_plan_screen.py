@@ -197,7 +197,7 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target() -> None:
 async def test_a_change_needs_a_reason_and_enter_leads_to_its_field_and_back_to_the_button() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:
-        assert pilot.read("says-reason") == "for the journal"
+        assert pilot.read("says-reason") == "required"
         await pilot.press("tab", "tab", "enter")
         assert "enter a reason" in pilot.read("says-reason")
         await pilot.press("space", "enter")

@@ -1,8 +1,10 @@
 """Runbooks in the console, with real keys and the real engine, on a cluster in memory."""
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
+from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
@@ -89,6 +91,27 @@ async def read(pilot: Driver, *, server: str = "app2", reason: str = "kernel") -
     return screen
 
 
+async def test_the_screen_asks_to_wait_only_while_the_dry_run_lasts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with opened(tmp_path) as (pilot, console, _):
+        screen = await read(pilot)
+        may_end = asyncio.Event()
+        dry_run = console.feed.session.read_and_dry_run
+
+        async def wait_and_dry_run(*arguments: Any) -> object:
+            await may_end.wait()
+            return await dry_run(*arguments)
+
+        monkeypatch.setattr(console.feed.session, "read_and_dry_run", wait_and_dry_run)
+        await pilot.press("ctrl+r")
+        screen.query_one("#go", Button).press()
+        await pilot.see("Wait for the result of the dry run")
+        may_end.set()
+        await pilot.see("To start:")
+        assert (screen.start_requested, pilot.notices) == (False, [])
+
+
 async def test_without_a_reason_the_runbook_does_not_start_and_the_reason_is_requested(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, _):
         screen = await read(pilot, reason="")
@@ -98,7 +121,7 @@ async def test_without_a_reason_the_runbook_does_not_start_and_the_reason_is_req
         assert console.screen is screen
         assert not console.navigator.runbook_driver.is_active
         await pilot.press(*"disk")
-        await pilot.until(lambda: "for the journal" in pilot.read("says-reason"))
+        await pilot.until(lambda: "required" in pilot.read("says-reason"))
 
 
 async def test_the_form_of_a_runbook_starts_in_its_first_empty_field_and_enter_leads_to_the_button(
@@ -286,7 +309,7 @@ async def test_an_empty_field_shows_its_valid_values(tmp_path: Path) -> None:
         await pilot.press("enter")
         await pilot.pause()
         assert "app server (app1, app2, app3)" in pilot.read("says-server")
-        assert "for the journal" in pilot.read("says-reason")
+        assert "required" in pilot.read("says-reason")
 
 
 async def test_it_does_not_start_without_a_reason_or_with_an_invalid_value(tmp_path: Path) -> None:

@@ -31,7 +31,7 @@ from console.presentation.lines import Line, Span
 from console.presentation.rows import Row, Status, StatusLevel
 from console.presentation.states import FINDING_SEVERITY_LEVELS
 from console.presentation.summaries import (
-    count_healthy,
+    count_balancers,
     count_serving,
     count_votes,
     list_tolerance_texts,
@@ -91,7 +91,7 @@ def lay_out_verdict(snapshot: Snapshot, width: int) -> list[Line]:
 def _lay_out_tiers(snapshot: Snapshot, width: int) -> Iterator[Line]:
     """Names and states are below the title of their tier; the other columns of all tiers begin at one margin."""
     tiers = (
-        ("BALANCERS", count_healthy(snapshot.managed_balancers, "up"), present_balancers(snapshot)),
+        ("BALANCERS", count_balancers(snapshot.managed_balancers), present_balancers(snapshot)),
         ("SERVERS", count_serving(snapshot), present_servers(snapshot)),
         (f"REPLICA SET {snapshot.replica_set.name}", count_votes(snapshot.replica_set), present_members(snapshot)),
     )

@@ -187,7 +187,13 @@ def _make_cells(test: ConnectionTestResult) -> tuple[Cell, ...]:
     message = Cell(text, styles.DOWN if test.status is ConnectionTestStatus.FAILED else "")
     has_run = test.status not in (ConnectionTestStatus.TRYING, ConnectionTestStatus.SKIPPED)
     duration = Cell(format_short_duration(test.duration_s) if has_run else "-", styles.MUTED)
-    return _get_result_cell(test), Cell(test.subject, styles.BOLD), Cell(test.test), message, duration
+    return (
+        _get_result_cell(test),
+        Cell(test.subject.removeprefix("$."), styles.BOLD),
+        Cell(test.test),
+        message,
+        duration,
+    )
 
 
 def _get_result_cell(test: ConnectionTestResult) -> Cell:

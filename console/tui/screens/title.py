@@ -142,17 +142,18 @@ def _list_clocks(feed: SnapshotFeed) -> list[Cell]:
 
 
 def _list_tab_forms(tabs: Sequence[Tab]) -> Iterator[list[Cell]]:
-    """All with their names; if one of them is open, only that with its name; and none."""
+    """All with their names; if one of them is open, the others with their names, then only that one; and none."""
     yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=True)]
     if any(tab.is_current for tab in tabs):
-        yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=False)]
+        yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=not tab.is_current)]
+        yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=tab.is_current)]
     yield []
 
 
 def _draw_tab(tab: Tab, *, is_named: bool) -> list[Cell]:
     """The current one has brackets, so that it does not differ by colour alone."""
     if tab.is_current:
-        return [Cell(f"[{_label_tab(tab)}]", styles.KEY_HINT)]
+        return [Cell(f"[{_label_tab(tab) if is_named else tab.key}]", styles.KEY_HINT)]
     return [Cell(f" {tab.key} ", styles.KEY_HINT), Cell(f"{tab.command.title} " if is_named else "", styles.MUTED)]
 
 

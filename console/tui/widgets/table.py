@@ -54,11 +54,11 @@ class Table(ScrollView, can_focus=True):
     class RowOpened(Message):
         """The selected row was clicked."""
 
-    def __init__(self, id: str, *, mark_changes: bool = False) -> None:
+    def __init__(self, id: str, *, title: str = "", mark_changes: bool = False) -> None:
         super().__init__(id=id)
         self._mark_changes = mark_changes
         """Whether changed rows are marked for a moment; this is for tables of nodes, not of events."""
-        self._data = TableData("", Cell(""), (), (), "loading…")
+        self._data = TableData(title, Cell(""), (), (), "loading…")
         self._rows: Sequence[Row] = ()
         self._highlight_timers: dict[str, Timer] = {}
         """The rows that have just changed, by key, each with the timer that removes its mark."""

@@ -9,7 +9,7 @@ from rich.cells import cell_len
 from console.cluster.routing.serving import find_unusual_weights, group_by_state
 from console.cluster.snapshot import Snapshot
 from console.presentation.rows import Status
-from console.presentation.summaries import count_healthy, count_serving, count_votes
+from console.presentation.summaries import count_balancers, count_healthy, count_serving, count_votes
 from console.presentation.tiers import (
     NO_VALUE,
     USAGE_WARNING_SHARE,
@@ -104,7 +104,7 @@ def _replace_columns(data: TableData, *columns: Column) -> TableData:
 
 
 def make_balancer_table(snapshot: Snapshot) -> TableData:
-    summary = count_healthy(snapshot.managed_balancers, "up")
+    summary = count_balancers(snapshot.managed_balancers)
     return _make_table(present_balancers(snapshot), "BALANCERS", summary, 10, "no load balancers configured")
 
 

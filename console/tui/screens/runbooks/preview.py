@@ -45,7 +45,7 @@ from console.tui.widgets import styles
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, make_label, redraw_text_blocks
 from console.tui.widgets.fields import ConfirmInput, TextField, ignore_keys_typed_ahead
 from console.tui.widgets.rows import draw_sections
-from console.tui.widgets.styled_text import draw_heading, draw_paragraph, draw_problem, draw_warning
+from console.tui.widgets.styled_text import Cell, draw_heading, draw_paragraph, draw_problem, draw_warning
 
 DRY_RUN_RETRY_INTERVAL_S = 3.0
 """How often a dry run that has found a problem is repeated."""
@@ -322,7 +322,7 @@ class RunbookPreviewScreen(Form[None]):
         elif not self._reason:
             self.ask_for_reason()
         elif self.dry_run_pending:
-            self.notify("The dry run is still in progress. Press Enter again when its result is shown.", markup=False)
+            self._show()  # it says so
         elif self._unconfirmed_field:
             self._unconfirmed_field.focus()
         else:
@@ -393,7 +393,9 @@ class RunbookPreviewScreen(Form[None]):
         if self._errors:
             errors = [f"{name}: {error}" for name, error in self._errors.items() if name in self._values]
             # Beside its field, a long message is cut.
-            return [draw_warning(errors[0] if errors else "Correct the marked fields first.", width)]
+            return [draw_warning(errors[0] if errors else "Fill in the marked fields.", width)]
+        if self.dry_run_pending:
+            return [draw_paragraph(Cell(" ► ", styles.BOLD), "Wait for the result of the dry run.", width, styles.BOLD)]
         if self._early_stop:
             return self._early_stop.draw_warning(width)
         start = "To resume, press Enter on [Resume]." if self._resumed else "To start: enter a reason, select [Start]."

@@ -14,6 +14,7 @@ from console.presentation.rows import StatusLevel
 from console.tui.screens.runbooks.stage_list import StageRow
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell
+from console.tui.widgets.symbols import format_status
 from console.values.immutable import Immutable
 
 WAITING_CELL = Cell("·", styles.MUTED)
@@ -138,9 +139,9 @@ def _summarize_results(results: Sequence[DryRunStage]) -> Cell:
     if "refused" in statuses:
         return Cell("■ refused", styles.DOWN)
     verdicts = [present_verdict(result.plan).status for result in results if result.status == "ok" and result.plan]
-    for level, style in ((StatusLevel.FAILED, styles.DOWN), (StatusLevel.WARNING, styles.WARNING)):
-        if label := next((verdict.label for verdict in verdicts if verdict.severity is level), ""):
-            return Cell(f"▲ {label}", style)
+    for level in (StatusLevel.FAILED, StatusLevel.WARNING):
+        if verdict := next((verdict for verdict in verdicts if verdict.severity is level), None):
+            return format_status(verdict)
     if any(result.is_untested for result in results):
         return UNCHECKED_CELL
     if statuses == {"left out"}:

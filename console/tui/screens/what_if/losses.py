@@ -29,6 +29,7 @@ from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL, format_status
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
+TITLE = "WHAT IF"
 MARGINS_WIDTH = 6
 """The frame, the cursor, the gaps between the columns and the scroll bar."""
 MIN_NAMES_WIDTH = 11
@@ -48,7 +49,7 @@ class LossesTable(Table):
     BINDINGS: ClassVar[list[BindingType]] = make_bindings("readiness")
 
     def __init__(self) -> None:
-        super().__init__("losses")
+        super().__init__("losses", title=TITLE)
         self.add_class("framed")
         self._row_by_key: dict[str, JoinedRow] = {}
 
@@ -64,7 +65,7 @@ class LossesTable(Table):
             Row(key, _draw_cells(joined, columns[0].max_width), " ".join(joined.names))
             for key, joined in self._row_by_key.items()
         ]
-        self.show(TableData("WHAT IF", summary, columns, rows, "the cluster file has no nodes"))
+        self.show(TableData(TITLE, summary, columns, rows, "the cluster file has no nodes"))
 
 
 def draw_tests(assessment: Assessment, joined: JoinedRow, width: int, height: int) -> list[Content]:

@@ -52,7 +52,7 @@ class PlacesTable(Table):
     """The selected node has brackets. Where the line has no node of the tier, its failure domain is selected."""
 
     def __init__(self) -> None:
-        super().__init__("places")
+        super().__init__("places", title=TITLE)
         self.add_class("framed")
         self.tier = "app"
         self._places: Sequence[Place] = ()
