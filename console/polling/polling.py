@@ -363,6 +363,12 @@ class Poller:
         stamps = await read_question_stamps(self.plugins, snapshot, question)
         return (stamps, _summarize_states(snapshot)) if stamps else None
 
+    def request_first_size_read(self, node: str) -> None:
+        """Read the size of this node now if it is still waiting for its turn after the start."""
+        for source in self._sources:
+            if source.node == node and source.extra_read is ExtraReads.SIZE and source.last_read_s < 0:
+                source.request_read()
+
     def request_proof_reads(self, node: str) -> None:
         """After an operation on this node, read what may show its effect, without waiting for the next interval."""
         for source in self._sources:

@@ -37,6 +37,7 @@ VERIFY_HELP = "Check that no record of the journal was altered"
 SHELL_HELP = "Open a shell on the selected node, if the cluster file allows it"
 NEXT_STEP_HELP = "Open the next step; nothing changes yet"
 WHAT_IF_HELP = "Show where each node is, and what a failure or a reboot would do"
+ENLARGE_HELP = "Enlarge the selected table; Tab leads on to the hosts and charts"
 CANCEL_HELP = "Close without changing anything"
 
 
@@ -123,8 +124,8 @@ def _make_view_command(name: str, keys: str, help: str, *, title: str = "") -> C
 
 
 def _make_main_action_command(action: str, keys: str, title: str, help: str) -> Command:
-    """The panel of the selected node shows its key, so the key bar does not."""
-    return Command(f"dashboard.{action}", keys, title, help, f"screen.open_main_action('{action}')", False)
+    """The panel of the selected node shows its key. Without that panel, the key bar shows how to end a drain."""
+    return Command(f"dashboard.{action}", keys, title, help, f"screen.open_main_action('{action}')", action == "drain")
 
 
 COMMANDS = (
@@ -137,12 +138,13 @@ COMMANDS = (
     Command("dashboard.step", "F", "next step", NEXT_STEP_HELP, "screen.open_next_step", False),
     Command("dashboard.raw", "y", "raw", RAW_OUTPUT_HELP, "screen.open_page('raw')", False),
     Command("dashboard.logs", "l", "logs", CLUSTER_LOGS_HELP, "screen.open_logs", False),
-    Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
+    Command("dashboard.enlarge", "ctrl+e", "enlarge", ENLARGE_HELP, "screen.toggle_enlargement"),
+    Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next"),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command("dashboard.wayback", "b", "roll back", "Roll back the last change", "navigator.reverse_last_change"),
     Command("dashboard.run", "R", "progress", "Show the running or last change", "navigator.show_progress", False),
     Command("dashboard.pause", "Z", "pause", "Pause or resume live updates", "app.pause", False),
-    Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period", False),
+    Command("dashboard.period", "z", "chart period", CHART_PERIOD_HELP, "navigator.next_chart_period"),
     Command("dashboard.replay", "p,v", "replay", LAST_EVENT_HELP, "screen.replay", False),
     Command("dashboard.clear", "escape", "back", "Clear filters and marks, then end a replay", "app.leave_dashboard"),
     Command("view.filter", "slash", "filter", "Filter rows: db, !db (without), -f abc (fuzzy)", "screen.filter"),

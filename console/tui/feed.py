@@ -219,6 +219,13 @@ class SnapshotFeed:
         if self._session is not None and self.verdict and not self.verdict.is_reading:
             self._session.poller.inspector.request_database_access(interval_s)
 
+    def request_size(self, name: str) -> None:
+        """For a screen that shows it: read the size of this node, unless it has been read."""
+        node = self.snapshot.find_node(name) if self.snapshot else None
+        is_unread = node is not None and node.has_size_config and node.size_reading_age_s is None
+        if is_unread and self._session is not None and self.verdict and not self.verdict.is_reading:
+            self._session.poller.request_first_size_read(name)
+
     def record_user_activity(self) -> None:
         """Note that the operator uses the console."""
         if self._session is not None:

@@ -41,6 +41,7 @@ CONFLICT_EXEMPT_COMMANDS_PATTERN = re.compile(
 FORMER_KEYS = {
     "dashboard.add-secondary": (),
     "dashboard.drain": (),
+    "dashboard.enlarge": (),
     "dashboard.pause": ("p",),
     "dashboard.replay": ("v",),
     "dashboard.resize": (),

@@ -56,6 +56,7 @@ COLOURED_CASES = {
     *(f"progress-{state}" for state in ("question", "undone")),
     *(f"runbook-{state}" for state in ("question", "problem")),
     "connections",
+    "dashboard-enlarged-charts",
     "detail-member",
     "finder",
     "findings-evidence",

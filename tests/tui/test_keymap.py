@@ -81,7 +81,10 @@ def test_every_screen_has_escape_and_leaves_j_and_k_for_moving() -> None:
 @pytest.mark.parametrize(
     ("size", "keys"),
     [
-        ((120, 40), "a actions enter details t what if f findings e history r runbooks : find ? help q quit"),
+        (
+            (120, 40),
+            "a actions enter details ctrl+e enlarge t what if f findings e history r runbooks : find ? help q quit",
+        ),
         ((80, 24), "a actions enter details t what if f findings : find ? help q quit"),
     ],
 )

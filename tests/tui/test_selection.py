@@ -8,9 +8,11 @@ from msgspec.structs import replace
 from console.cluster.snapshot import Admin, Health, MemberState, Size, Snapshot, SyncProgress
 from console.tui.screens.plan.screen import PlanScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
+from plugins.memory import cluster_file
+from tests.change.memory_session import open_cluster_file
 from tests.cluster.faults import healthy
 from tests.cluster.pictures import calm, primary_lost, with_member, with_pools, with_spares
-from tests.tui.driver import Driver, drive
+from tests.tui.driver import Driver, drive, make_console
 from tests.tui.fakes import GIB, StillSession, console_on, opened
 from tests.tui.records import journal
 
@@ -50,6 +52,16 @@ async def test_the_panel_follows_the_selection(size: tuple[int, int]) -> None:
         assert "X drain" not in read_screen(pilot)
         await pilot.press("up")
         assert "if it fails ● writes pause 12 s" in read_screen(pilot)
+
+
+async def test_the_size_of_the_selected_node_does_not_wait_for_its_turn(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("console.polling.source.random.uniform", lambda _, latest: latest)
+    text = cluster_file("first-size")
+    async with drive(make_console("first-size", lambda _: open_cluster_file(tmp_path, text), tmp_path)) as pilot:
+        await pilot.until(lambda: "GiB of memory" in pilot.read("selection"))
+        assert pilot.app.feed.snapshot.find_node("app2").size is None
 
 
 async def test_a_node_has_its_own_last_change() -> None:

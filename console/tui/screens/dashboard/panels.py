@@ -19,6 +19,7 @@ from console.tui.screens.dashboard.tables import MIN_SERVERS_FOR_GRID
 from console.tui.widgets import styles
 from console.tui.widgets.chart import (
     AXIS_LABEL_WIDTH,
+    draw_chart_grid,
     draw_plot,
     draw_time_axis,
     format_latest_value,
@@ -36,6 +37,10 @@ HEALTHY_REDRAWS_PER_SPAN = 45
 """How often the trends of a healthy cluster change, every 20 s for 15 minutes: the bytes count on a slow line."""
 MAX_GRAPH_HEIGHT = 7
 GRAPH_LABEL_WIDTH = len(" response time unknown ")
+ENLARGED_CHART_COLUMNS = 2
+CHART_MARGIN_HEIGHT = 2
+"""The title and the time axis."""
+MIN_ENLARGED_CHART_HEIGHT = 2
 NO_DOMAIN_LABEL = "no domain"
 SERVER_GRID_TITLE = "SERVERS BY FAILURE DOMAIN"
 
@@ -55,7 +60,7 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
             else samples
         )
     curves = make_cluster_series(samples, span_s)
-    title = f"LAST {format_span(span_s).upper()}"
+    title = _format_title(span_s)
     now_s = samples[-1].at_s
     moving = [curve for curve in curves if any(curve.known_values)]
     at_zero = [curve for curve in curves if not any(curve.known_values)]
@@ -72,6 +77,24 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
         indent = GRAPH_LABEL_WIDTH - AXIS_LABEL_WIDTH - 1
         lines.append(draw_line(" " * indent, *draw_axis(feed, span_s, width - indent - 1)))
     return title, [*lines, *flat]
+
+
+def draw_enlarged_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
+    """A chart with both axes for each measurement; the usual trends if there is no room for that."""
+    samples = feed.chart_samples
+    span_s = feed.charts.fit_span_s(samples)
+    curves = make_cluster_series(samples, span_s)
+    chart_width = width // ENLARGED_CHART_COLUMNS - 2
+    chart_height = height // ceil(len(curves) / ENLARGED_CHART_COLUMNS) - CHART_MARGIN_HEIGHT
+    if not samples or chart_height < MIN_ENLARGED_CHART_HEIGHT:
+        return draw_trends(feed, width, height)
+    axis = draw_axis(feed, span_s, chart_width)
+    lines = draw_chart_grid(curves, samples[-1].at_s, (chart_width, chart_height), ENLARGED_CHART_COLUMNS, axis)
+    return _format_title(span_s), lines
+
+
+def _format_title(span_s: float) -> str:
+    return f"LAST {format_span(span_s).upper()}"
 
 
 def make_chart_key(feed: SnapshotFeed) -> object:

@@ -20,6 +20,7 @@ from console.tui.commands import COMMANDS_BY_ID
 from console.tui.feed import SnapshotFeed
 from console.tui.keymap import get_keymap
 from console.tui.screens.dashboard.card import draw_card
+from console.tui.screens.dashboard.enlargement import TITLE_BY_ENLARGEABLE_PART, enlarge_part, find_neighbour
 from console.tui.screens.dashboard.header import draw_recent_past, list_header_notes
 from console.tui.screens.dashboard.layout import (
     FIXED_LINES,
@@ -33,6 +34,7 @@ from console.tui.screens.dashboard.layout import (
 from console.tui.screens.dashboard.pace import make_redraw_key
 from console.tui.screens.dashboard.panels import (
     SERVER_GRID_TITLE,
+    draw_enlarged_trends,
     draw_server_grid,
     draw_trends,
     make_chart_key,
@@ -63,6 +65,8 @@ class DashboardParts:
         self.offers_errors = False
         """Whether the card is about a fault, and logs can be read."""
         self.offers_step = False
+        self.enlarged_part = ""
+        """The table or panel that has the room of all others; empty if all are shown."""
         self._screen = screen
         self._feed = feed
         self._journal_folder = journal_folder
@@ -95,6 +99,7 @@ class DashboardParts:
         """Tips are only counted, beside the key that lists them. The rollback of a repair is not advertised."""
         tips = count_tips(self._feed.snapshot) if self._feed.snapshot else ""
         titles = {"view.findings": f"findings ({tips})"} if tips else {}
+        titles |= self._enlargement_titles | {"dashboard.drain": self._drain_title}
         run = self._feed.run
         is_repair = run is not None and run.plan.effect.returns_to_service
         return titles | {"dashboard.wayback": ""} if is_repair or self.offers_errors else titles
@@ -143,6 +148,8 @@ class DashboardParts:
         is_beside = width >= MIN_WIDTH_FOR_HOSTS_BESIDE_HISTORY
         screen.query_one("#below").set_class(is_beside, "side-by-side")
         heights |= compute_panel_heights(room, lines, wide=wide, is_beside=is_beside, taken=guide_lines)
+        if self.enlarged_part:
+            heights = enlarge_part(heights, self.enlarged_part, room + heights["tiers"])
         for name, part_height in heights.items() - self._heights.items():
             part = screen.query_one(f"#{name}")
             part.display = part_height > 0
@@ -166,11 +173,12 @@ class DashboardParts:
             return
         tier, name = selected
         height = self._heights["selection"] - self._border_height
-        can_change = feed.connected and not feed.session.read_only
+        can_change = self._can_change
         state = selected, height, can_change, self._history and self._history.revision, self._redraw_key
         if state == self._selection_state:
             return
         self._selection_state = state
+        feed.request_size(name)
         last_change = self._history.describe_last_change(name) if self._history else ""
         pauses = list_measured_pauses(snapshot, feed.tracker.incidents) if feed.tracker else []
         summary = summarize_node(snapshot, tier, name, last_change, pauses)
@@ -201,6 +209,30 @@ class DashboardParts:
         snapshot = self._feed.newest_snapshot or self._feed.snapshot
         causes = list_causes(snapshot) if snapshot else []
         return causes[0].code if causes else ""
+
+    @property
+    def _enlargement_titles(self) -> dict[str, str]:
+        """An enlarged part has the keys that apply to it. A narrow key bar has no room to offer the enlargement."""
+        if not self.enlarged_part:
+            title = "enlarge" if self._screen.has_class("wide") else ""
+            return {"dashboard.enlarge": title, "dashboard.next": "", "dashboard.period": ""}
+        hidden = ("dashboard.actions", "dashboard.detail") if self.enlarged_part == "trends" else ("dashboard.period",)
+        next_title = TITLE_BY_ENLARGEABLE_PART[find_neighbour(self.enlarged_part, 1)]
+        return {"dashboard.enlarge": "shrink", "dashboard.next": next_title} | dict.fromkeys(hidden, "")
+
+    @property
+    def _drain_title(self) -> str:
+        """The way back for a drained server, while the panel of the selected node, which has this key, is hidden."""
+        feed = self._feed
+        selected = self._screen.selected_node
+        if self._heights.get("selection") or not (selected and feed.snapshot and self._can_change):
+            return ""
+        choice = choose_main_action(feed.snapshot, "drain", selected[1])
+        return choice.label if choice.action == "ready" and not choice.problem else ""
+
+    @property
+    def _can_change(self) -> bool:
+        return self._feed.connected and not self._feed.session.read_only
 
     @property
     def _border_height(self) -> int:
@@ -243,6 +275,8 @@ class DashboardParts:
         inner = {name: height - self._border_height for name, height in heights.items()}
 
         def draw_charts(width: int) -> PanelContent:
+            if self.enlarged_part:
+                return draw_enlarged_trends(feed, width, inner["trends"])
             title, lines = draw_trends(feed, width, inner["trends"] if wide else heights["trends"])
             return title if wide else "", lines
 
@@ -255,7 +289,7 @@ class DashboardParts:
         history_key = history and history.revision, snapshot.at if feed.is_replay else snapshot.at.date()
         parts = {
             "now": (lambda width: draw_activity(feed, self.driver, width), None),
-            "trends": (draw_charts, (make_chart_key(feed), wide, heights["trends"])),
+            "trends": (draw_charts, (make_chart_key(feed), wide, heights["trends"], self.enlarged_part)),
             "grid": (draw_grid, None),
             "events": (draw_history, (history_key, wide, heights["events"])),
         }

@@ -11,12 +11,15 @@ from typing import TYPE_CHECKING
 
 from textual.app import ComposeResult
 from textual.content import Content
+from textual.css.query import QueryType
+from textual.widget import Widget
 from textual.worker import WorkType
 
 from console.system.error import OperatorError
 from console.tui import create_dashboard_parts
 from console.tui.feed import SnapshotFeed
 from console.tui.last_state import LastState, draw_last_state
+from console.tui.screens.dashboard.enlargement import find_neighbour
 from console.tui.unfinished_work import describe_interrupted_runs
 from console.tui.view import NodesView, get_navigator
 from console.tui.widgets import styles
@@ -53,6 +56,7 @@ class Dashboard(NodesView):
         self._last_state = state
         self._is_built = False
         self._waited_s = 0.0
+        self._table_before_enlargement = "app"
         self._key_state: object = None
         """What the key bar depends on, apart from the focus; an idle dashboard does not draw it again."""
         self._other_runs = [""]
@@ -82,6 +86,8 @@ class Dashboard(NodesView):
         # Also before the parts exist: otherwise each is styled twice.
         self.set_class(self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide")
         self._arrange()
+        if self._is_built:
+            self._update_key_bar()
 
     def on_key_bar_height_changed(self) -> None:
         self._arrange()
@@ -112,10 +118,33 @@ class Dashboard(NodesView):
 
     def on_table_cursor_moved(self) -> None:
         self._parts.show_selection()
+        self._update_key_bar()
 
     def on_descendant_focus(self) -> None:
         if self._is_built:
             self._parts.show_selection()
+
+    def focus_next(self, selector: str | type[QueryType] = "*") -> Widget | None:
+        return self._enlarge_neighbour(1) if self._is_enlarged else super().focus_next(selector)
+
+    def focus_previous(self, selector: str | type[QueryType] = "*") -> Widget | None:
+        return self._enlarge_neighbour(-1) if self._is_enlarged else super().focus_previous(selector)
+
+    def action_toggle_enlargement(self) -> None:
+        if self._is_enlarged:
+            self._enlarge("")
+        elif self.current_table and self.current_table.id:
+            self._table_before_enlargement = self.current_table.id
+            self._enlarge(self.current_table.id)
+
+    def action_clear_filters_and_marks(self) -> bool:
+        """Without any, show all panels again; returns False if there was nothing to do."""
+        if super().action_clear_filters_and_marks():
+            return True
+        was_enlarged = self._is_enlarged
+        if was_enlarged:
+            self._enlarge("")
+        return was_enlarged
 
     def action_open_main_action(self, action: str) -> None:
         self._parts.open_main_action(action)
@@ -142,6 +171,30 @@ class Dashboard(NodesView):
     def selected_time(self) -> datetime | None:
         return next((event.at for event in self._feed.events), None)
 
+    @property
+    def _is_enlarged(self) -> bool:
+        return self._is_built and bool(self._parts.enlarged_part)
+
+    def _enlarge_neighbour(self, step: int) -> Widget | None:
+        self._enlarge(find_neighbour(self._parts.enlarged_part, step))
+        return self.focused
+
+    def _enlarge(self, part: str) -> None:
+        """Without a part, show all. The focus is always on a visible part, so that no key acts on a hidden row."""
+        self._parts.enlarged_part = part
+        self.query_one("#trends").can_focus = part == "trends"
+        self._arrange()
+        focused = self.query_one(f"#{part or self._table_before_enlargement}")
+        self.set_focus(focused if focused.display else self.query_one("#app"))
+        self._update_key_bar()
+
+    def _update_key_bar(self) -> None:
+        has_shell = self.check_action("open_shell", ())
+        key_state = self._feed.run, self._feed.last_change_reversal, self.key_titles, has_shell
+        if key_state != self._key_state or self._feed.is_replay:
+            self._key_state = key_state
+            self.query_one(KeyBar).redraw()
+
     async def _show_if_visible(self, snapshot: "Snapshot") -> None:
         if self.is_current or not self._is_built:
             await self._show(snapshot)
@@ -154,11 +207,7 @@ class Dashboard(NodesView):
             self._parts.update_history(snapshot)
             redraw_text_blocks(self, "standing")
             self._arrange()
-            has_shell = self.check_action("open_shell", ())
-            key_state = self._feed.run, self._feed.last_change_reversal, self.key_titles, has_shell
-            if key_state != self._key_state or self._feed.is_replay:
-                self._key_state = key_state
-                self.query_one(KeyBar).redraw()
+            self._update_key_bar()
         lease_run = snapshot.lease.run if snapshot.lease else ""
         shared = (
             [work.summary for work in self._feed.session.team.list_unfinished_runs()] if self._feed.connected else []
