@@ -25,7 +25,7 @@ pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
 MOVES = "next previous up down page-up page-down first last earlier later"
 LEAVES = "clear back tour pause wrap search themes keep remember"
-SCREEN = frozenset(f"{MOVES} {LEAVES} copy command palette redraw shell".split())
+SCREEN = frozenset(f"{MOVES} {LEAVES} copy command enlarge palette redraw shell".split())
 """Functions without meaning in plain mode: they move a cursor, open or close a screen, or copy text."""
 PLACES = frozenset({"text", "question", "table", "finder"})
 """Key groups that only have such functions."""

@@ -110,7 +110,7 @@ def test_a_window_that_is_too_small_shows_a_notice_until_it_has_grown(opens: Ope
     screen_of(terminal, "too small", (20, 5))
     terminal.resize((80, 24))
     terminal.seen = b""
-    assert "Watchkeeper" in screen_of(terminal, "● SECONDARY")[0]
+    assert "[1] 2 what if  3 history  4 findings  5 runbooks" in screen_of(terminal, "● SECONDARY")[0]
     terminal.resize((60, 20))
     terminal.seen = b""
     assert "quit" in screen_of(terminal, "quit", (60, 20))[-1]
