@@ -146,10 +146,18 @@ def _choose_member_settings(old_name: str, old: MemberConfig | None) -> tuple[di
 
 
 def _raise_priority(snapshot: Snapshot, pair: NodePair, priority: float) -> ReplacementStep:
-    """A step of its own, because its plan must announce an election. Any priority but the first one is a choice."""
+    """A step of its own, because it can move the Primary. Any priority but the first one is a choice.
+
+    A member that will be preferred becomes Primary first. It would otherwise call an election during a later step.
+    """
     member = snapshot.find_member(pair.new)
     is_done = bool(member and member.configured and member.votes and member.priority != 1)
     title = f"Give {pair.new} the priority of {pair.old}"
+    primary = snapshot.replica_set.primary
+    can_stay_primary = member and all(other.priority <= member.priority for other in snapshot.replica_set.members)
+    if not is_done and can_stay_primary and primary and primary is not member:
+        note = f"With priority {priority:g}, {pair.new} would call an election, so {primary.name} hands over first."
+        return ReplacementStep(title, action="step-down", target=primary.name, parameters={"to": pair.new}, note=note)
     return ReplacementStep(title, is_done, "set-priority", pair.new, {"priority": priority})
 
 

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.change.journal import list_past_changes
 from console.change.planning.registry import find_action
 from console.change.values.plan import PlanError
 from console.presentation.card import list_causes
@@ -97,6 +98,19 @@ async def test_the_new_member_gets_the_priority_and_tags_of_the_old_one(
         await follow(session)
     new = world("shop").config[-1]
     assert (new.votes, new.priority, new.options) == (1, priority, TAGS)
+
+
+async def test_a_preferred_member_is_primary_before_it_gets_its_priority(tmp_path: Path) -> None:
+    """Otherwise its election would stop a later step."""
+    async with open_site(tmp_path) as session:
+        configure_db1(priority=2)
+        await session.refresh()
+        await cut_power_of_pw1()
+        await follow(session)
+        changes = reversed(list_past_changes(session.journal.read_records()))
+        actions = [change.action for change in changes if change.has_begun]
+    assert actions[:5] == ["remove-member", "add-secondary", "step-down", "set-priority", "add-server"]
+    assert world("shop").primary == "pw4"
 
 
 @pytest.mark.parametrize("option", ['horizons.outside="db1.test:27017"', 'tags.site="a,b"', 'tags: {"site": "b"}'])
