@@ -19,6 +19,7 @@ from tests.live.working_day import ENTER, ESCAPE, SHIFT_TAB, TAB, Console
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(900)]
 
 MACHINE_FINDING = r"(?s)machine pw1 does not answer.*pw1 \(load balancer\), pw1-app \(server\) and pw1-db \(member\)"
+HANDOVER_NOTE = "hands over first"
 TALL_ROWS = 100
 MAX_QUESTIONS = 30
 
@@ -45,11 +46,15 @@ class ReplacingConsole(Console):
             step, purpose = self.wait_for(pattern).groups()
             print(time.strftime("%T"), self.screen, flush=True)
             self.read_during(site.enter_shown_lines, self.screen)
+            has_second_plan = HANDOVER_NOTE in self.screen
             self.type(ENTER)
             if purpose == "see the edit":
                 self._confirm_edit()
             elif purpose == "see the plan":
                 self._follow_plan(site)
+                if has_second_plan:
+                    self.wait_for(rf"(?s)\A(?!.*{HANDOVER_NOTE}).*{step} .*ress Enter to see the plan")
+                    step = "none"
             elif purpose == "check again":
                 self.wait_for("Reading the hosts")
                 step = "none"
