@@ -2,16 +2,18 @@
 
 1. A driver that knows the replica set keeps a connection to every visible member.
 2. A client is recognized by its application name, because its address can differ from member to member. Without a
-   name, its host and its driver are compared.
+   name, its host and its driver are compared. On the member's own machine, it has every address of that machine.
 3. A client counts only if one of its connections outlasts two comparisons, so one that comes or goes does not.
 4. Drivers find a restarted member only at their next check, so their absence from it proves nothing at first.
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Protocol, runtime_checkable
 
-from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
+from console.cluster.identity.address import is_loopback, split
+from console.cluster.snapshot import Health, Member, MemberState, Snapshot
+from console.cluster.snapshot.machines import is_same_machine
 from console.cluster.snapshot.member_clients import MIN_LONG_READ_S, ConnectedClient, MemberClients, OpenRead
 from console.cluster.text import sanitize
 from console.ports.protocols import Refused
@@ -45,7 +47,7 @@ def can_have_clients(member: Member) -> bool:
     return member.health is Health.UP and member.state in (MemberState.PRIMARY, MemberState.SECONDARY)
 
 
-async def read_member_clients(plugin: ListsClients, replica_set: ReplicaSet, member: Member) -> MemberClients:
+async def read_member_clients(plugin: ListsClients, snapshot: Snapshot, member: Member) -> MemberClients:
     """Raises Refused."""
     try:
         async with asyncio.timeout(LIST_TIMEOUT_S):
@@ -53,12 +55,12 @@ async def read_member_clients(plugin: ListsClients, replica_set: ReplicaSet, mem
     except TimeoutError:
         raise Refused(describe_timeout(LIST_TIMEOUT_S)) from None
     long_reads = sorted((read for read in reads if read.duration_s >= MIN_LONG_READ_S), key=lambda r: -r.duration_s)
-    others = [other for other in replica_set.members if other is not member and can_have_clients(other)]
+    others = [other for other in snapshot.replica_set.members if other is not member and can_have_clients(other)]
     direct: Sequence[ConnectedClient] = ()
     problem = ""
     try:
         async with asyncio.timeout(LIST_TIMEOUT_S):
-            direct = await _find_direct_clients(plugin, member, [o for o in others if not o.hidden], clients)
+            direct = await _find_direct_clients(plugin, snapshot, member, [o for o in others if not o.hidden], clients)
     except TimeoutError:
         problem = describe_timeout(LIST_TIMEOUT_S)
     except Refused as refusal:
@@ -68,16 +70,22 @@ async def read_member_clients(plugin: ListsClients, replica_set: ReplicaSet, mem
 
 
 async def _find_direct_clients(
-    plugin: ListsClients, member: Member, others: Sequence[Member], clients: Sequence[ConnectedClient]
+    plugin: ListsClients,
+    snapshot: Snapshot,
+    member: Member,
+    others: Sequence[Member],
+    clients: Sequence[ConnectedClient],
 ) -> Sequence[ConnectedClient]:
     """On an ordinary site, the first other member has all clients, and nothing more is read. Raises Refused."""
+    own_hosts = _list_machine_hosts(snapshot, member)
     for pause_s in COMPARISON_PAUSES_S:
         if not clients:
             return ()
         await asyncio.sleep(pause_s)
         for other in others:
-            known = {_identify(client, other) for client in await plugin.list_clients(other.name)}
-            clients = [client for client in clients if _identify(client, member) not in known]
+            hosts = _list_machine_hosts(snapshot, other)
+            known = {each for client in await plugin.list_clients(other.name) for each in _identify(client, hosts)}
+            clients = [client for client in clients if known.isdisjoint(_identify(client, own_hosts))]
             if not clients:
                 return ()
         lasting = {client.oldest_connection_id for client in await plugin.list_clients(member.name)}
@@ -89,12 +97,25 @@ async def _find_direct_clients(
     return clients
 
 
-def _identify(client: ConnectedClient, member: Member) -> tuple[str, ...]:
-    """An agent that runs beside each member, and connects to it alone, is the same client everywhere."""
+def _identify(client: ConnectedClient, machine_hosts: Collection[str]) -> set[tuple[str, ...]]:
+    """The keys by which it can be recognized, for a client of a member whose machine has these addresses.
+
+    An agent that runs beside each member, and connects to it alone, is the same client everywhere.
+    """
     if client.application:
-        return (client.application,)
-    is_beside_member = client.host == member.address.rpartition(":")[0]
-    return "" if is_beside_member else client.host, client.driver
+        return {(client.application,)}
+    host, _ = split(client.host)
+    is_beside_member = host in machine_hosts or is_loopback(host)
+    return {(each, client.driver) for each in (["", host, *machine_hosts] if is_beside_member else [host])}
+
+
+def _list_machine_hosts(snapshot: Snapshot, member: Member) -> set[str]:
+    """The known addresses of its machine. A load balancer knows the IP address of a server that has a name."""
+    own = snapshot.find_node(member.name)
+    nodes = [node for node in snapshot.nodes if own and is_same_machine(own, node)]
+    servers = filter(None, (snapshot.find_app_server(node.name) for node in nodes))
+    endpoints = [member.address, *(entry.address for server in servers for entry in server.entries)]
+    return {*(node.address for node in nodes), *(split(endpoint)[0] for endpoint in endpoints)}
 
 
 def _has_just_returned(plugin: ListsClients, other: Member, member: Member) -> bool:

@@ -98,7 +98,7 @@ class InspectionReaders:
         member = snapshot.find_member(question.node) or snapshot.find_member_of_service(question.node)
         if member is None or not can_have_clients(member) or not supports(plugin, ListsClients):
             return Inspection(request=question.request)
-        found = await read_member_clients(plugin, snapshot.replica_set, member)
+        found = await read_member_clients(plugin, snapshot, member)
         return Inspection(request=question.request, member_clients=found)
 
     async def _inspect_installations(self, question: questions.Question) -> Inspection:

@@ -48,6 +48,24 @@ async def test_an_unnamed_agent_beside_each_member_causes_no_warning(session: Se
     assert not warned(await make_plan(session, "step-down", "db1"))
 
 
+@pytest.mark.parametrize(("local", "remote"), [("db1", "db2"), ("db2", "db1")])
+async def test_a_client_on_the_machine_of_a_member_is_recognized_by_the_address_of_that_machine(
+    session: Session, world: World, local: str, remote: str
+) -> None:
+    address = (await session.refresh()).find_node(local).address
+    world.connected_clients[local].append(replace(UNNAMED, host="127.0.0.1"))
+    world.connected_clients[remote].append(replace(UNNAMED, host=address))
+    assert not warned(await make_plan(session, "step-down", "db1"))
+
+
+async def test_a_client_beside_another_member_does_not_hide_one_on_a_third_machine(
+    session: Session, world: World
+) -> None:
+    world.connected_clients["db1"].append(UNNAMED)
+    world.connected_clients["db2"].append(replace(UNNAMED, host="127.0.0.1"))
+    assert "connect only to db1: mongoc at 10.0.0.8" in warned(await make_plan(session, "step-down", "db1"))
+
+
 async def test_short_lived_connections_cause_no_warning(session: Session) -> None:
     async def list_new_connection(member: str) -> list[ConnectedClient]:
         return [replace(UNNAMED, oldest_connection_id=next(numbers))] if member == "db1" else []
