@@ -77,10 +77,9 @@ def count_healthy(nodes: Sequence[Node], label: str) -> Phrase:
 
 def count_balancers(balancers: Sequence[Balancer]) -> Phrase:
     """One that runs, but lets no client in, does not count as up."""
-    running = [balancer for balancer in balancers if balancer.health is Health.UP]
-    blocking = sum(any(frontend.is_blocking_clients for frontend in each.facts.frontends) for each in running)
+    up_count = sum(balancer.health is Health.UP and balancer.accepts_clients for balancer in balancers)
     some_unknown = any(balancer.health is Health.UNKNOWN for balancer in balancers)
-    return _summarize_ratio(len(running) - blocking, len(balancers), "up", some_unknown)
+    return _summarize_ratio(up_count, len(balancers), "up", some_unknown)
 
 
 def count_votes(replica_set: ReplicaSet) -> Phrase:
