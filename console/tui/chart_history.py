@@ -27,6 +27,10 @@ def format_span(span_s: float) -> str:
     return TIME_SPAN_LABELS.get(int(span_s), f"{span_s / 60:g} min")
 
 
+def format_chart_title(span_s: float) -> str:
+    return f"LAST {format_span(span_s).upper()}"
+
+
 class ChartHistory:
     """Shared by the charts of all screens."""
 

@@ -13,7 +13,7 @@ from console.cluster.routing.serving import group_by_state
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.cluster.verdict.topology import sort_by_domain
 from console.cluster.verdict.verdict import Condition
-from console.tui.chart_history import format_span
+from console.tui.chart_history import format_chart_title
 from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.tables import MIN_SERVERS_FOR_GRID
 from console.tui.widgets import styles
@@ -60,7 +60,7 @@ def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
             else samples
         )
     curves = make_cluster_series(samples, span_s)
-    title = _format_title(span_s)
+    title = format_chart_title(span_s)
     now_s = samples[-1].at_s
     moving = [curve for curve in curves if any(curve.known_values)]
     at_zero = [curve for curve in curves if not any(curve.known_values)]
@@ -90,11 +90,7 @@ def draw_enlarged_trends(feed: SnapshotFeed, width: int, height: int) -> PanelCo
         return draw_trends(feed, width, height)
     axis = draw_axis(feed, span_s, chart_width)
     lines = draw_chart_grid(curves, samples[-1].at_s, (chart_width, chart_height), ENLARGED_CHART_COLUMNS, axis)
-    return _format_title(span_s), lines
-
-
-def _format_title(span_s: float) -> str:
-    return f"LAST {format_span(span_s).upper()}"
+    return format_chart_title(span_s), lines
 
 
 def make_chart_key(feed: SnapshotFeed) -> object:

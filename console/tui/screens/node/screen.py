@@ -15,7 +15,7 @@ from console.cluster.verdict.next_step import list_row_findings
 from console.presentation.nodes import present_node, present_size
 from console.presentation.rows import Row, Section
 from console.presentation.states import present_finding
-from console.tui.chart_history import format_span
+from console.tui.chart_history import format_chart_title
 from console.tui.feed import SnapshotFeed
 from console.tui.screens.dashboard.panels import draw_axis
 from console.tui.screens.dashboard.text import draw_events_panel
@@ -151,7 +151,7 @@ class DetailScreen(View[None]):
         size = width // columns - 1, CHART_HEIGHT_BY_IS_WIDE[wide]
         axis = draw_axis(self._feed, span_s, size[0])
         charts = draw_chart_grid(curves, samples[-1].at_s, size, columns, axis)
-        title = draw_heading(f"LAST {format_span(span_s).upper()}", width)
+        title = draw_heading(format_chart_title(span_s), width)
         return [title, *charts, draw_paragraph(" ", f"data since {since}", width, styles.MUTED), Content("")]
 
     def _draw_events(self, width: int) -> list[Content]:
