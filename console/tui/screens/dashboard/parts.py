@@ -163,7 +163,7 @@ class DashboardParts:
         """Describe the selected row, and offer the main actions for it."""
         feed = self._feed
         snapshot = feed.snapshot
-        if snapshot is None or not self._heights.get("selection"):
+        if snapshot is None or not self.shows_selection:
             return
         panel = self._screen.query_one("#selection", Panel)
         selected = self._screen.selected_node
@@ -204,6 +204,11 @@ class DashboardParts:
             get_navigator(self._screen.app).open_plan(choice.action, choice.target)
 
     @property
+    def shows_selection(self) -> bool:
+        """Whether the panel of the selected node has room."""
+        return bool(self._heights.get("selection"))
+
+    @property
     def card_code(self) -> str:
         """The code of the finding on the card; empty without a card."""
         snapshot = self._feed.newest_snapshot or self._feed.snapshot
@@ -225,7 +230,7 @@ class DashboardParts:
         """The way back for a drained server, while the panel of the selected node, which has this key, is hidden."""
         feed = self._feed
         selected = self._screen.selected_node
-        if self._heights.get("selection") or not (selected and feed.snapshot and self._can_change):
+        if self.shows_selection or not (selected and feed.snapshot and self._can_change):
             return ""
         choice = choose_main_action(feed.snapshot, "drain", selected[1])
         return choice.label if choice.action == "ready" and not choice.problem else ""

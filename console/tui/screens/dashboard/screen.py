@@ -118,7 +118,8 @@ class Dashboard(NodesView):
 
     def on_table_cursor_moved(self) -> None:
         self._parts.show_selection()
-        self._update_key_bar()
+        if not self._parts.shows_selection:  # only then has the key bar a key for the selected row
+            self._update_key_bar()
 
     def on_descendant_focus(self) -> None:
         if self._is_built:
