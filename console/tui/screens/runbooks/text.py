@@ -190,7 +190,7 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
         hint = "Report: " + shell.format_command("runbook", "report", progress.id, "--html")
     else:
         notes = [capitalize(driver.events[0][1].message)] if driver.events else []
-        hint = "Earlier stages stay as they are. To resume the runbook or roll it back: Esc, then u."
+        hint = "Changes of earlier stages remain until they are rolled back. To resume or roll back: Esc, then u."
     return [
         draw_paragraph(
             status, f"{'in' if progress.is_finished else 'after'} {duration}.", width, styles.BOLD, indent=3
