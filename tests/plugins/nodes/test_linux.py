@@ -167,7 +167,7 @@ async def test_this_machine_can_be_read() -> None:
     assert view.cpus is not None
     assert view.memory_bytes is not None
     disk = shutil.disk_usage("/")
-    assert view.disk_bytes == pytest.approx(disk.used + disk.free, rel=0.01)  # other tests write meanwhile
+    assert view.disk_bytes == disk.used + disk.free
 
 
 async def used(plugin: Linux, *looks: tuple[str, str]) -> list[float | None]:
