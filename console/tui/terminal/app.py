@@ -107,6 +107,15 @@ class NonBlockingDriver(LinuxDriver):
             self._terminal_settings = termios.tcgetattr(self.fileno)
         self.write(CURSOR_POSITION_QUERY)  # to learn whether this terminal answers
 
+    def _sigtstp_application(self, *_: object) -> None:
+        """Suspend the console between two turns of the event loop.
+
+        A signal can interrupt the console while it holds the lock of its output. Textual would write to the terminal at
+        once, and wait for that lock forever.
+        """
+        if not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(super()._sigtstp_application)
+
     def _sigcont_application(self, *_: object) -> None:
         """Start new threads for input and output only if the former ones have ended, as after SIGTSTP.
 
