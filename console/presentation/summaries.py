@@ -70,9 +70,9 @@ def count_serving(snapshot: Snapshot) -> Phrase:
     return _summarize_ratio(serving, len(snapshot.app_servers), "serving", some_unknown)
 
 
-def count_healthy(nodes: Sequence[Node], label: str) -> Phrase:
+def count_seen_hosts(nodes: Sequence[Node]) -> Phrase:
     healths = [node.health for node in nodes]
-    return _summarize_ratio(healths.count(Health.UP), len(nodes), label, Health.UNKNOWN in healths)
+    return _summarize_ratio(healths.count(Health.UP), len(nodes), "seen", Health.UNKNOWN in healths)
 
 
 def count_balancers(balancers: Sequence[Balancer]) -> Phrase:

@@ -9,7 +9,7 @@ from rich.cells import cell_len
 from console.cluster.routing.serving import find_unusual_weights, group_by_state
 from console.cluster.snapshot import Snapshot
 from console.presentation.rows import Status
-from console.presentation.summaries import count_balancers, count_healthy, count_serving, count_votes
+from console.presentation.summaries import count_balancers, count_seen_hosts, count_serving, count_votes
 from console.presentation.tiers import (
     NO_VALUE,
     USAGE_WARNING_SHARE,
@@ -118,7 +118,7 @@ def make_member_table(snapshot: Snapshot) -> TableData:
 
 def make_node_table(snapshot: Snapshot) -> TableData:
     table = present_hosts(snapshot)
-    return _make_table(table, "HOSTS", count_healthy(table.nodes, "seen"), 12, "no nodes configured")
+    return _make_table(table, "HOSTS", count_seen_hosts(table.nodes), 12, "no nodes configured")
 
 
 TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
