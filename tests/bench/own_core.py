@@ -39,6 +39,8 @@ class Figures:
     key_ms: float
     """Median time from a key until the screen has answered it."""
     key_p95_ms: float
+    busy_p95_ms: float
+    """For how long the console was busy with other work before it took a key; the times above do not include that."""
     oldest_s: float
     """The age of the oldest row of an application server at any second."""
 
@@ -121,13 +123,15 @@ async def measured(app: Any, seconds: float, profile: cProfile.Profile | None) -
 
     Table.action_move = action_move  # type: ignore[method-assign]
     await asyncio.sleep(WARM_UP_S)
-    keys_s, oldest_s = [], 0.0
+    keys_s, waits_s, oldest_s = [], [], 0.0
     began_s, used_s = CLOCK.monotonic(), time.process_time()
     if profile:
         profile.enable()
     while CLOCK.monotonic() < began_s + seconds:
+        due_s = CLOCK.monotonic() + KEY_EVERY_S
         await asyncio.sleep(KEY_EVERY_S)
         pressed_s = CLOCK.monotonic()
+        waits_s.append(pressed_s - due_s)
         moved.clear()
         app._driver.send_message(events.Key("down" if len(keys_s) % 2 else "up", None))
         await moved.wait()
@@ -141,9 +145,14 @@ async def measured(app: Any, seconds: float, profile: cProfile.Profile | None) -
     return Figures(
         cpu_percent=100 * (time.process_time() - used_s) / (CLOCK.monotonic() - began_s),
         key_ms=1000 * statistics.median(keys_s),
-        key_p95_ms=1000 * sorted(keys_s)[int(0.95 * len(keys_s))],
+        key_p95_ms=1000 * find_p95(keys_s),
+        busy_p95_ms=1000 * find_p95(waits_s),
         oldest_s=oldest_s,
     )
+
+
+def find_p95(values: Sequence[float]) -> float:
+    return sorted(values)[int(0.95 * len(values))]
 
 
 def run(measure: Callable[[Any], Awaitable[object]], result: Path, arguments: Sequence[str]) -> None:

@@ -32,7 +32,8 @@ def said(figures: dict[str, Any]) -> str:
     """The figures of one run as text."""
     return (
         f"{figures['cpu_percent']:.1f} % of a core, a key {figures['key_ms']:.0f} ms "
-        f"(p95 {figures['key_p95_ms']:.0f} ms), oldest row {figures['oldest_s']:.1f} s"
+        f"(p95 {figures['key_p95_ms']:.0f} ms), busy before a key {figures['busy_p95_ms']:.0f} ms (p95), "
+        f"oldest row {figures['oldest_s']:.1f} s"
     )
 
 
