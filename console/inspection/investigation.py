@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from console.cluster.findings.finding import affects_verdict, get_layer
 from console.cluster.snapshot import Finding, Snapshot
+from console.system.key_priority import KEY_PRIORITY
 from console.system.tasks import TaskOwner, report_failure
 
 if TYPE_CHECKING:
@@ -72,6 +73,7 @@ class Investigation:
     def _publish_soon(self) -> None:
         async def publish_later() -> None:
             await asyncio.sleep(ANSWER_DELAY_S)
+            await KEY_PRIORITY.give_way()
             self._pending_publication = None
             self._publish()
 

@@ -36,6 +36,7 @@ from console.polling.starvation import TICK_INTERVAL_S, StallDetector
 from console.ports.bundled_shell import KeepsAnswers
 from console.ports.capabilities import supports
 from console.ports.protocols import KeepsLease, LooksAtStates, ProbeReply, ReplicaSetPort
+from console.system.key_priority import KEY_PRIORITY
 from console.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure, run_together
 from console.values.freshness import is_not_read_yet
 from console.values.reason import ReasonCode, classify
@@ -249,6 +250,7 @@ class Poller:
             interval_s = self.metrics_interval_s
             due_s = min(due_s, time.monotonic() + interval_s - time.time() % interval_s + STEP_OFFSET_S)
             is_due = not await self._wait_for_change(paused_until_s, due_s)
+            await KEY_PRIORITY.give_way()
             start_s = time.thread_time()
             newest = self.snapshot()
             self._adapt_pace(last, newest)

@@ -38,6 +38,7 @@ from console.ports.capabilities import mark_unsupported_backends, supports
 from console.ports.interface import ResultTypeError
 from console.ports.protocols import FindsOldData, HealthCheck, KeepsLease, LooksAtConfiguration, LooksAtSpares
 from console.ports.secrets import describe_error, hide_secrets
+from console.system.key_priority import KEY_PRIORITY
 from console.values.reason import Reason, describe_timeout
 
 BACKOFF_FACTOR = 2.0
@@ -165,6 +166,7 @@ class PolledSource:
                 view = self._make_failed_view(f"its plugin failed: {describe_error(error)}")
             if (reason := getattr(view, "reason", "")) and (hidden := hide_secrets(reason)) != reason:
                 view = replace(view, reason=_keep_code(reason, hidden))  # it may quote an answer
+            await KEY_PRIORITY.give_way()  # before the read counts as finished, because plans wait for that
             self.last_read_s = start_s
             had_result = self._has_result
             self._has_result = not _is_failed(view)

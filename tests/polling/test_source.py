@@ -8,6 +8,7 @@ from console.cluster.snapshot import Health
 from console.cluster.views import HostView
 from console.polling.pace import AdaptiveInterval
 from console.polling.source import PolledSource
+from console.system.key_priority import ANSWER_TIME_S, KeyPriority
 
 pytestmark = pytest.mark.virtual_time
 
@@ -27,3 +28,20 @@ async def test_a_source_that_may_begin_late_is_read_at_once_on_request() -> None
     source.request_read()
     view, _ = await first
     assert view == HostView(node="db1", health=Health.UP)
+
+
+async def test_a_read_that_gives_way_to_a_key_does_not_count_as_finished(monkeypatch: pytest.MonkeyPatch) -> None:
+    priority = KeyPriority()
+    monkeypatch.setattr("console.polling.source.KEY_PRIORITY", priority)
+
+    async def look() -> HostView:
+        priority.record_delivery()
+        return HostView(node="db1", health=Health.UP)
+
+    source = PolledSource(look, HostView(node="db1", health=Health.UNKNOWN), AdaptiveInterval(9, 9))
+    first = asyncio.ensure_future(anext(source.poll(lambda _: 9.0)))
+    await asyncio.sleep(ANSWER_TIME_S / 2)
+    assert not first.done()
+    assert source.last_read_s < 0
+    _, start_s = await first
+    assert source.last_read_s == start_s

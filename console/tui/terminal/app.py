@@ -18,13 +18,14 @@ from typing import Any
 from rich.console import COLOR_SYSTEMS, Console, RenderableType
 from textual.app import App
 from textual.drivers.linux_driver import LinuxDriver
-from textual.events import CursorPosition, InputEvent, Paste
+from textual.events import CursorPosition, InputEvent, Key, Paste
 from textual.filter import LineFilter, Monochrome, NoColor
 from textual.geometry import Size
 from textual.message import Message
 from textual.screen import Screen
 from textual.timer import Timer
 
+from console.system.key_priority import KEY_PRIORITY
 from console.system.tasks import TaskOwner
 from console.tui.terminal.foreground import run_in_foreground, wait_for_enter
 from console.tui.terminal.framebuffer import FrameBuffer
@@ -159,6 +160,8 @@ class NonBlockingDriver(LinuxDriver):
 
     def send_message(self, message: Message) -> None:
         """Called in the thread that reads the input."""
+        if isinstance(message, Key):
+            KEY_PRIORITY.record_arrival()
         if isinstance(message, InputEvent | Paste | CursorPosition):
             self._loop.call_soon_threadsafe(self._app.input_queue.put, message, time.monotonic())
         else:

@@ -10,6 +10,7 @@ from textual.app import App
 from textual.events import CursorPosition, Key, MouseMove
 from textual.message import Message
 
+from console.system.key_priority import KEY_PRIORITY
 from console.tui.terminal.internals import XTermParser, is_idle
 
 ESCAPE = "\x1b"
@@ -91,6 +92,8 @@ class InputQueue:
         return key.parts
 
     async def _deliver(self, message: Message) -> None:
+        if isinstance(message, Key):
+            KEY_PRIORITY.record_delivery()
         self._app.post_message(message)
         if isinstance(message, MouseMove):
             return
