@@ -47,8 +47,11 @@ async def reach(run: Run, step: int, kind: EventKind = EventKind.STEP_STARTED) -
 
 
 def measure_duration_s(run: Run) -> float:
-    """The time from its first event to its last."""
-    return (run.events[-1].at - run.events[0].at).total_seconds()
+    """The time from its first event to its last, to a hundredth of a second.
+
+    Events have the time of day, which in virtual time drifts by microseconds from the clock that the engine waits on.
+    """
+    return round((run.events[-1].at - run.events[0].at).total_seconds(), 2)
 
 
 async def interrupt(session: Session, world: World, action: str = "maint") -> str:

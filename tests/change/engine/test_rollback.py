@@ -53,7 +53,7 @@ async def test_a_refused_rollback_ends_soon_and_may_stop_the_earlier_ones(
     refused = make_step(50, 20, undo=UNSUPPORTED, undo_failure_stops_rollback=stops, timeout_s=9.0)
     run = session.undo(await stop_after(session, make_step(), refused), YES)
     assert "step 2 could not be rolled back: there is no load balancer" in await finish(run, Outcome.UNKNOWN)
-    assert 1 < measure_duration_s(run) < 3
+    assert 1 <= measure_duration_s(run) < 3
     assert get_weight(world) == weight
 
 

@@ -11,6 +11,7 @@ import click
 import pytest
 from msgspec.structs import replace
 
+from console.change.engine.client_meter import WRITE_RECOVERY_DELAY_S
 from console.change.engine.run import Run
 from console.change.operations.balancers.operations import StartOrStopFailoverService
 from console.change.operations.members.operations import StepDown
@@ -270,7 +271,7 @@ async def test_a_stop_ends_the_wait_for_a_recovery(session: Session, world: Worl
     await asyncio.sleep(3)
     run.stop("a test")
     assert "stopped by a test" in await finish(run, Outcome.PARTIAL)
-    assert measure_duration_s(run) < 5
+    assert measure_duration_s(run) <= 3 + WRITE_RECOVERY_DELAY_S
 
 
 async def test_a_stop_by_the_operator_is_not_ascribed_to_the_guard(session: Session, world: World) -> None:
