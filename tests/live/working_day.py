@@ -19,7 +19,8 @@ RUN_TIMEOUT_S = 300.0
 STEADY_S = 8.0
 KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
-DASHBOARD = r"\A.*\[1 dashboard]"
+DASHBOARD = r"\A.*\[1( dashboard)?]"
+"""With 80 columns, a full header names only the other views."""
 RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
 STAGE_BUTTON = r"(?s)To run it, press Enter.*?  (?:Stop|Start)"
 STAGE_FORM = rf"{STAGE_BUTTON}|confirm +type"
