@@ -184,12 +184,14 @@ class Console(Terminal):
         self._start_plan()
 
     def _start_plan(self) -> None:
-        """After the reason: type the name if the plan asks for one, or else press its button."""
+        """After the reason: type the name if the plan asks for one, or else press its button.
+
+        The focus decides, because a plan that has just become SAFE no longer asks for a name.
+        """
+        self.wait_for(r"[\n│] +confirm(?=  )|Cancel +\w", bold=True)
         if name := re.search(r"confirm +type (\S+)", self.screen):
-            self._fill_in("confirm", name[1])
-            self._press_enter()
-        else:
-            self._press_button(r"Cancel +\w")
+            self._type_into("confirm", name[1])
+        self._press_enter()
 
     def _wait_for_next_question(self, previous_stage: str) -> str | None:
         """The stage that asks it, such as `stop app1`; None if the runbook is done."""
