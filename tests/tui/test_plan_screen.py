@@ -138,6 +138,19 @@ async def test_enter_leads_from_each_field_to_the_next_missing_value_and_then_to
 
 
 @pytest.mark.thorough
+async def test_the_field_for_the_name_stays_while_it_is_typed_and_the_plan_becomes_safe() -> None:
+    session = StillSession(ONE_IN_MAINT)
+    async with planned(session) as pilot:
+        await pilot.press(*"disk", "enter")
+        await show(pilot, session, calm())
+        await pilot.press("ctrl+r", *"app2")
+        assert pilot.app.screen.query_one(ConfirmInput).value == "app2"
+        assert pilot.app.screen.query_one("#field-reason Input", Input).value == "disk"
+        await pilot.press("enter")
+        assert [confirmation.reason for _, confirmation in started(session)] == ["disk"]
+
+
+@pytest.mark.thorough
 async def test_a_check_that_fails_while_the_reason_is_typed_leaves_the_focus_there() -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:

@@ -273,7 +273,8 @@ class PlanScreen(Form[Run | None]):
         # A field must not appear or vanish while someone types: text would go to another one.
         self._was_startable |= self._blocker in (None, Blocker.WAITING, Blocker.NO_PLAN, Blocker.MISSING_VALUE)
         self.query_one("#field-reason").display = self._was_startable
-        self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
+        has_confirm_field = confirm_text is not None or isinstance(self.focused, ConfirmInput)
+        self.query_one("#field-confirm").display = self._was_startable and has_confirm_field
         self.query_one("#go", Button).display = can_start
         self._parameters.update_from_plan(self._shown.latest, self._shown.snapshot)
         self._parameters.set_class(bool(self._parameters.missing_value_hint) and not self._blocker, "planned")
