@@ -1,5 +1,10 @@
-# Everything here needs Python 3.11 or newer and make; the first target that runs makes the virtual environment.
-PYTHON ?= python3
+# Everything here needs Python 3.15 or newer and make; the first target that runs makes the virtual environment.
+PYTHON_VERSION := $(file <.python-version)
+# A system's own python3 is often older than one that was installed beside it.
+PYTHON ?= $(or $(shell command -v python$(PYTHON_VERSION)),python3)
+OLD_PYTHON_MESSAGE := Watchkeeper needs Python $(PYTHON_VERSION), and $(PYTHON) is older. \
+	Name a newer one with PYTHON=, or see docs/how-to/install.md
+COMMA := ,
 VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
@@ -22,6 +27,7 @@ help:  ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 $(READY): pyproject.toml constraints.txt
+	@$(PYTHON) -c 'import sys; sys.version_info >= ($(subst .,$(COMMA),$(PYTHON_VERSION))) or sys.exit("$(OLD_PYTHON_MESSAGE)")'
 	$(PYTHON) -m venv $(VENV)
 	$(BIN)/python -m pip install --quiet --constraint constraints.txt --editable '.[lab,web,dev]'
 	@touch $(READY)
@@ -57,7 +63,7 @@ test-day: programs  ## a short working day on the lab: one console in a real ter
 	$(BIN)/pytest -m live tests/live/test_short_day.py
 
 $(MONGOSH):  # runs the scripts of `config roles`
-	npm install --prefix $(PROGRAMS)/mongosh --ignore-scripts --omit optional --no-audit --no-fund mongosh@2.5.10
+	npm install --prefix $(PROGRAMS)/mongosh --ignore-scripts --omit optional --no-audit --no-fund mongosh@2.12.0
 
 $(OLD_MONGOD):  # for the test of an upgrade
 	micromamba create --yes --quiet --prefix $(CURDIR)/$(PROGRAMS)/mongodb-7.0 --channel conda-forge mongodb=7.0
@@ -113,15 +119,15 @@ programs: $(READY)  ## download mongod and haproxy unless they are installed, an
 
 $(TOOLS)/.ready: Makefile  # tools with dependencies of their own, which the console does not need
 	$(PYTHON) -m venv $(TOOLS)
-	$(TOOLS)/bin/python -m pip install --quiet uv==0.13.8 cyclonedx-bom==7.5.0 pip-audit==2.10.1 conda-pack==0.9.2
+	$(TOOLS)/bin/python -m pip install --quiet uv==0.14.0 cyclonedx-bom==9.0.2 pip-audit==2.10.1 conda-pack==0.9.2
 	@touch $@
 
 dist: $(TOOLS)/.ready  ## dist/: the wheel, and an archive with its own Python for Linux x86-64; needs micromamba
 	$(TOOLS)/bin/python .ci/archive/build.py
 
 lock: $(TOOLS)/.ready  ## requirements.lock: the versions of constraints.txt with the hashes of their files
-	$(TOOLS)/bin/uv pip compile --quiet --generate-hashes --universal --python-version 3.11 --no-header --no-annotate \
-		--output-file requirements.lock constraints.txt
+	$(TOOLS)/bin/uv pip compile --quiet --generate-hashes --universal --python-version $(PYTHON_VERSION) \
+		--no-header --no-annotate --output-file requirements.lock constraints.txt
 
 install-locked:  ## the console and its tools from requirements.lock; pip refuses files with other hashes
 	$(PYTHON) -m venv $(VENV)

@@ -72,7 +72,7 @@ class Fleet:
                 statuses[status.name] = status
                 yield sort_worst_first(statuses.values())
 
-    async def _poll(self, name: str, slots: asyncio.Semaphore, results: "asyncio.Queue[ClusterStatus]") -> None:
+    async def _poll(self, name: str, slots: asyncio.Semaphore, results: asyncio.Queue[ClusterStatus]) -> None:
         while True:
             await results.put(await self._read_cluster(name, slots))
             await asyncio.sleep(POLL_INTERVAL_S)

@@ -6,7 +6,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection,
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol, Self
+from typing import Protocol, Self
 
 from msgspec.structs import asdict, replace
 
@@ -51,9 +51,7 @@ from console.system.resolver import Resolver
 from console.system.tasks import TaskOwner, run_together
 from console.team.board import TeamBoard
 from console.values.outcome import Outcome
-
-if TYPE_CHECKING:
-    from console.recording.recorder import Recorder
+lazy from console.recording.recorder import Recorder
 
 Events = tuple[TimelineEntry, ...]
 Listener = Callable[[Snapshot, Events], object]
@@ -130,7 +128,7 @@ class Monitor:
     @asynccontextmanager
     async def open(
         file: ClusterFile, state_dir: Path, *, once: bool = False, record: bool = False
-    ) -> "AsyncIterator[Monitor]":
+    ) -> AsyncIterator[Monitor]:
         """Start to read a cluster, with the options of `keep_open`. Raises ClusterFileError."""
         async with (
             start_polling(file, await create_plugins(file), once=once) as poller,

@@ -65,6 +65,7 @@ from console.recording.growth import list_disk_growth_notes
 from console.system.error import OperatorError
 from console.system.tasks import TaskOwner, run_together
 from console.values.outcome import Outcome
+lazy from console.connections.run import run_connection_test
 
 SHUTDOWN_REASON = "the end of the console"
 """Why a run stops if the session ends by an error or is cancelled."""
@@ -111,7 +112,7 @@ class Session(Monitor):
     @asynccontextmanager
     async def open(
         file: ClusterFile, state_dir: Path, *, read_only: bool = False, once: bool = False, record: bool = False
-    ) -> "AsyncIterator[Session]":
+    ) -> AsyncIterator[Session]:
         """Like `Monitor.open`; without a writable journal the session is read-only."""
         plugins = await create_plugins(file)
         async with (
@@ -227,8 +228,6 @@ class Session(Monitor):
 
     def test_connections(self) -> AsyncGenerator[ConnectionTestResult]:
         """Test the connections of the current cluster file, with new connections; close the generator after use."""
-        from console.connections.run import run_connection_test  # noqa: PLC0415 - to start faster
-
         return run_connection_test(self.file.path, self.file.plugins, self._state_dir, check_journal)
 
     async def resolve_and_refresh_target(

@@ -116,7 +116,7 @@ def get_database_health(response: Response) -> api.Health | None:
     """Whether the database state is ok; None if the answer has none."""
     try:
         state = _parse_payload(response)["states"][DATABASE_STATE_KEY]
-    except (RequestError, KeyError):
+    except RequestError, KeyError:
         return None
     return api.Health.UP if state == "ok" else api.Health.DOWN
 
@@ -157,7 +157,7 @@ def _parse_payload(response: Response) -> dict[str, Any]:
 def _decode_json(body: bytes) -> object:
     try:
         return json.loads(body.decode("utf-8"), object_pairs_hook=_reject_duplicates, parse_constant=_reject_constant)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise RequestError("not JSON") from None
 
 

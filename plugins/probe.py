@@ -6,6 +6,7 @@ import ssl
 from collections.abc import Sequence
 from http import HTTPStatus
 from urllib.parse import unquote, urljoin, urlsplit
+lazy import html
 
 from console.api import Context, ProbeFailure, ProbeReply, ShellError, fetch_certificate, open_connection
 from console.internal_api import COUNTED_PROBE_AGENT
@@ -83,7 +84,7 @@ class URLProbe:
         except ssl.SSLError as error:
             is_rejected = isinstance(error, ssl.SSLCertVerificationError) or error.reason == "TLSV1_UNRECOGNIZED_NAME"
             return False if is_rejected else None
-        except (OSError, ValueError, ShellError):
+        except OSError, ValueError, ShellError:
             return None
         writer.transport.abort()
         return True
@@ -92,7 +93,7 @@ class URLProbe:
         try:
             async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
                 return await fetch_certificate(address or self._host, port, self._certificate_name, self._tunnel) or b""
-        except (OSError, ValueError, ShellError):
+        except OSError, ValueError, ShellError:
             return b""
 
     async def look(self) -> ProbeReply:
@@ -147,8 +148,6 @@ class URLProbe:
 
 def _find_title(response: Response) -> str:
     """Empty for the default page of a web server, whose title is its status line."""
-    import html  # noqa: PLC0415 - its table is large, and a healthy site never needs it
-
     match = TITLE_PATTERN.search(response.raw_body)
     title = " ".join(html.unescape(match[1].decode(errors="replace")).split()) if match else ""
     return "" if title == f"{response.status} {response.reason_phrase}" else title

@@ -115,7 +115,7 @@ def _shorten(body: bytes, free_bytes: int) -> bytes:
     kept: dict[str, object] = {"shortened": f"{len(body)} bytes; the journal has the whole record"}
     try:
         fields = dict(json.loads(body))
-    except (ValueError, TypeError):  # not in the format of the journal
+    except ValueError, TypeError:  # not in the format of the journal
         fields = {}
     others = sorted(fields.keys() - {*ESSENTIAL_FIELDS}, key=lambda name: len(_encode_json(fields[name])))
     for name in (*(name for name in ESSENTIAL_FIELDS if name in fields), *others):

@@ -16,12 +16,12 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-PYTHON_VERSION = "3.14.8"
+PYTHON_VERSION = "3.15.1"
 WHEEL_PLATFORM = "x86_64-manylinux_2_28"
 """The oldest glibc that the archive runs on is 2.28, that of Debian 10 and RHEL 8."""
 UNUSED_PACKAGES = ("tk", "ld_impl_linux-64", "libgomp", "_openmp_mutex", "libpython", "pip")
-SYSTEM_PACKAGES = ("libgcc", "readline", "ncurses")
-"""The archive uses the system's own. Without readline, plain mode has no line editing."""
+SYSTEM_PACKAGES = ("libgcc", "ncurses")
+"""The archive uses the system's own. Without ncurses, plain mode has no line editing."""
 UNUSED_FILES = (
     "include/*",
     "share/man/*",

@@ -20,15 +20,11 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - run: make test
       # Nothing is installed first, so the lab downloads its programs as it does for a new user.
       - run: .ci/run wheel git-url
@@ -92,10 +88,11 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       - uses: actions/setup-node@v5  # for Parse Server and mongosh
         with:
-          node-version: 20
+          node-version: 26
       - run: chown -R root:root .
       - run: .ci/run packages programs
-      - run: make ${{ matrix.target }}
+      - run: micromamba create --yes --prefix /opt/python --channel conda-forge python=$(cat .python-version)
+      - run: make ${{ matrix.target }} PYTHON=/opt/python/bin/python
       - uses: actions/upload-artifact@v6
         if: always() && startsWith(matrix.target, 'test-hosts')
         with:

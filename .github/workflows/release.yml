@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.14"
+          python-version-file: .python-version
       - uses: mamba-org/setup-micromamba@v3
       - name: Check that the tag has the version of the package
         run: grep --quiet --line-regexp --fixed-strings "__version__ = \"${GITHUB_REF_NAME#v}\"" console/__init__.py

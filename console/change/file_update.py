@@ -173,7 +173,7 @@ def _is_current(update: FileUpdate, snapshot: Snapshot) -> bool:
         return False
     try:
         return read_editable_text(update.path) == update.old_text
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

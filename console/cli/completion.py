@@ -22,6 +22,7 @@ from console.system.error import OperatorError
 from console.system.files import read_limited, write_atomically
 from console.toml.textfile import decode_text, parse_toml
 from console.values.immutable import Immutable
+lazy from console.cli.root import root
 
 CACHE_VERSION = 1
 NODE_PARAMETERS = ("target", "targets", "node", "nodes", "member", "to", "host")
@@ -48,7 +49,7 @@ class CommandOutline(Immutable):
     name: str
     help: str
     parameters: tuple[ParameterOutline, ...]
-    commands: tuple["CommandOutline", ...]
+    commands: tuple[CommandOutline, ...]
 
 
 class CachedOutline(Immutable):
@@ -191,8 +192,6 @@ def _load_outline() -> CommandOutline:
         cached = msgspec.json.decode(path.read_bytes(), type=CachedOutline)
         if (cached.version, cached.installation) == (CACHE_VERSION, installation):
             return cached.root
-    from console.cli.root import root
-
     outline = describe_command(root, click.Context(root, info_name=APP_NAME))
     with suppress(OSError):  # completion is only slower without it
         path.parent.mkdir(parents=True, exist_ok=True)

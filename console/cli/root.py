@@ -5,7 +5,7 @@ import shlex
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -15,9 +15,14 @@ from console.cli.common.help import CommandGroup, name_command
 from console.cli.common.settings import Settings, UsageError, can_show_tui, get_settings, with_common_options
 from console.cluster.text import format_name_suggestion
 from console.config.clusterfile import ClusterFile, ClusterFileError
-
-if TYPE_CHECKING:
-    from console.fleet import Fleet
+lazy from console.change.planning.registry import ACTIONS
+lazy from console.cli.commands.fleet import load_fleet
+lazy from console.cli.commands.plain import run_plain_mode
+lazy from console.cli.commands.status import print_status
+lazy from console.cli.common.password_prompt import ask_for_fleet_secrets, prepare_passwords
+lazy from console.cli.first_start import ask_for_first_command
+lazy from console.fleet import Fleet
+lazy from console.tui import run_console
 
 
 class LazyGroup(CommandGroup):
@@ -56,8 +61,6 @@ class LazyGroup(CommandGroup):
         name = args[0] if args else ""
         if not name or name.startswith("-") or name in COMMAND_MODULES:
             return super().resolve_command(context, args)
-        from console.change.planning.registry import ACTIONS  # here, because other commands start faster without it
-
         actions = [*(action.name for action in ACTIONS), "promote"]
         if name in actions:
             raise UsageError(
@@ -107,27 +110,17 @@ def root(
         return
     full_screen = not plain and can_show_tui()
     if full_screen and not get_settings().has_cluster:
-        from console.cli.first_start import ask_for_first_command
-
         _run_subcommand(context, ask_for_first_command())
         return
     candidates = full_screen and get_settings().cluster_files_to_choose_from
     file = _read_first_valid(candidates) if candidates else get_settings().read_cluster_file()
     if plain:
-        from console.cli.commands.plain import run_plain_mode
-
         context.exit(run_plain_mode(file, get_settings(), context.command, keep_going=keep_going))
     if not full_screen:
-        from console.cli.commands.status import print_status
-
         print_status(file)
         return
     if candidates:
-        from console.cli.common.password_prompt import ask_for_fleet_secrets
-
         ask_for_fleet_secrets(candidates)
-    from console.tui import run_console  # here, because other commands start faster without textual
-
     context.exit(
         run_console(
             file,
@@ -160,13 +153,12 @@ def _read_first_valid(paths: list[Path]) -> ClusterFile:
 
 def _prepare_passwords(file: ClusterFile) -> None:
     if file.asks_sudo_password or file.unanswered_questions:
-        from console.cli.common.password_prompt import prepare_passwords  # here: it would delay the first frame
-
         prepare_passwords(file)
 
 
-def _load_fleet() -> "Fleet":
-    """Every cluster in the configuration directory, and the lab while it runs."""
-    from console.cli.commands.fleet import load_fleet
+def _load_fleet() -> Fleet:
+    """Every cluster in the configuration directory, and the lab while it runs.
 
+    To pass `load_fleet` itself would import it before the first frame.
+    """
     return load_fleet()

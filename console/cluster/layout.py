@@ -11,7 +11,7 @@ class ServiceIdentity(Immutable, kw_only=True):
     virtual_machine: str = ""
     """Set if it is the whole machine; this can be compared within the cluster."""
 
-    def overlaps(self, other: "ServiceIdentity") -> bool:
+    def overlaps(self, other: ServiceIdentity) -> bool:
         return any(part in other.parts for part in self.parts)
 
 

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from console.cluster.identity.address import split as split  # released plugins import it from here
 from console.cluster.identity.nodes import NodeIndex
@@ -25,9 +25,6 @@ from console.cluster.views import (
 from console.values.freshness import NOT_READ_YET_REASON
 from console.values.immutable import Immutable
 from console.values.reason import Reason, ReasonCode, classify
-
-ViewT_co = TypeVar("ViewT_co", bound=View, covariant=True)
-ViewT = TypeVar("ViewT", bound=View)
 
 STALE_AFTER_INTERVALS = 2.5
 """An observation counts for this many intervals of its source: one read may be late."""
@@ -59,10 +56,10 @@ _SOURCE_NAME_FIELDS: dict[type[View], str] = {
 """The field with the name of the source; there is only one source of the other views."""
 
 
-class Observation(Immutable, Generic[ViewT_co]):
+class Observation[ViewT: View](Immutable):
     """A view, and the second of the monotonic clock at which it was seen."""
 
-    view: ViewT_co
+    view: ViewT
     at_s: float
     interval_s: float = 0.0
     """The longest interval at which its source is read."""
@@ -85,7 +82,7 @@ class LatestObservations:
         kind, name = key
         self._by_kind[kind][name] = observed
 
-    def merge_after_layout_change(self, other: "LatestObservations", unchanged_nodes: Collection[str]) -> None:
+    def merge_after_layout_change(self, other: LatestObservations, unchanged_nodes: Collection[str]) -> None:
         """Take the observations of `other`. Own ones stay for the same source, and for unchanged nodes."""
         for kind in self._by_kind.keys() | other._by_kind.keys():
             own = self._by_kind[kind]
@@ -96,7 +93,7 @@ class LatestObservations:
                 kept.clear()
             self._by_kind[kind] = new | {name: own[name] for name in kept}
 
-    def get_all(self, kind: type[ViewT]) -> Mapping[str, Observation[ViewT]]:
+    def get_all[ViewT: View](self, kind: type[ViewT]) -> Mapping[str, Observation[ViewT]]:
         """The observations of one kind, by the name of their source."""
         return self._by_kind[kind]
 

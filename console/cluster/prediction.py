@@ -1,7 +1,6 @@
 """The snapshot after an assumed change or loss. It has no findings, and its "can lose" is not updated."""
 
 from collections.abc import Callable, Iterable, Set
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -21,10 +20,10 @@ from console.cluster.snapshot import (
     Snapshot,
 )
 
-PartT = TypeVar("PartT", AppServer, Balancer, Member, Node)
 
-
-def replace_named(parts: tuple[PartT, ...], name: str, **changes: object) -> tuple[PartT, ...]:
+def replace_named[PartT: (AppServer, Balancer, Member, Node)](
+    parts: tuple[PartT, ...], name: str, **changes: object
+) -> tuple[PartT, ...]:
     """The parts, with other values for the one of that name. Without one it is the same tuple, which caches know."""
     if all(part.name != name for part in parts):
         return parts

@@ -8,7 +8,7 @@ from enum import Enum
 from functools import cache, partial
 from operator import attrgetter, is_
 from types import NoneType
-from typing import Any, TypeVar, get_args, get_origin
+from typing import Any, get_args, get_origin
 
 from msgspec.structs import replace
 
@@ -28,8 +28,6 @@ _INVISIBLE_CHARS = re.compile(
     "[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]"
 )
 _BREAKS_TO_SPACES = str.maketrans(dict.fromkeys("\n\r\t\v\f\x85\u2028\u2029", " "))
-
-ValueT = TypeVar("ValueT")
 
 
 def clean(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
@@ -96,7 +94,7 @@ def format_grouped_by_value(values: Mapping[str, object]) -> str:
     return ", ".join(f"{join_names(names)} {value}" for value, names in sorted(groups.items()))
 
 
-def sanitize(value: ValueT) -> ValueT:
+def sanitize[ValueT](value: ValueT) -> ValueT:
     """Apply `clean` to every text in nested immutable values and tuples; returns the same object if all are safe."""
     return _sanitize(value)  # type: ignore[no-any-return]
 
@@ -139,7 +137,7 @@ def _sanitize_text(text: str) -> str:
 
 def _sanitize_tuple(values: tuple[Any, ...]) -> tuple[Any, ...]:
     items = tuple(map(_sanitize, values))
-    return values if all(map(is_, items, values)) else items
+    return values if all(map(is_, items, values, strict=True)) else items
 
 
 def _sanitize_fields(

@@ -71,7 +71,7 @@ class BalancerView(Immutable, kw_only=True):
     servers: tuple[PoolMember, ...] = ()
     facts: BalancerFacts = BalancerFacts()
 
-    def twin(self, others: Iterable["BalancerView"]) -> str:
+    def twin(self, others: Iterable[BalancerView]) -> str:
         """Another load balancer with the same endpoint and backend, so one of them is wrong in the cluster file."""
         for other in others if self.endpoint else ():
             same = other.endpoint == self.endpoint and other.balancer != self.balancer

@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from console.toml.decode import InvalidValueError
+lazy from console.cluster.findings.accepted_risks import find_code_problem
 
 
 class AcceptedRiskTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -23,8 +24,6 @@ class AcceptedRiskTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True
 def check_accepted_risks(tables: Sequence[AcceptedRiskTable]) -> None:
     """Raises InvalidValueError. A wrong subject is a finding instead, because only the cluster knows all names."""
     for index, table in enumerate(tables):
-        from console.cluster.findings.accepted_risks import find_code_problem  # noqa: PLC0415 - to start faster
-
         path = f"$.accepted_risks[{index}]"
         if problem := find_code_problem(table.code):
             raise InvalidValueError(f"{path}.code", problem)

@@ -111,7 +111,7 @@ class ClusterFile:
         self._is_stored = False
 
     @classmethod
-    def read(cls, path: Path, plugins: PluginLoader) -> "ClusterFile":
+    def read(cls, path: Path, plugins: PluginLoader) -> ClusterFile:
         """Read and validate everything that can be validated without connecting. Raises ClusterFileError."""
         try:
             if insecure := describe_world_writable_risk(path):
@@ -135,7 +135,7 @@ class ClusterFile:
             return True
 
     @classmethod
-    def decode(cls, text: str, path: Path, plugins: PluginLoader) -> "ClusterFile":
+    def decode(cls, text: str, path: Path, plugins: PluginLoader) -> ClusterFile:
         """Validate the text of a cluster file. Raises ClusterFileError."""
         try:
             raw = parse_toml(text)

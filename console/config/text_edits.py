@@ -9,7 +9,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from console.system.imports import load_tomlkit
+lazy import tomlkit
+
 from console.toml.positions import STRING_PATTERN, Entry, KeyPath, list_entries
 from console.toml.textfile import decode_text, parse_toml
 
@@ -194,7 +195,7 @@ def _insert(text: str, position: int, addition: str) -> str:
 
 
 def _format_setting(keys: KeyPath, value: object) -> str:
-    return f"{load_tomlkit().key(keys).as_string()} = {_format_value(value)}"
+    return f"{tomlkit.key(map(str, keys)).as_string()} = {_format_value(value)}"
 
 
 def _format_value(value: object) -> str:
@@ -202,4 +203,4 @@ def _format_value(value: object) -> str:
         return "{" + ", ".join(_format_setting((key,), item) for key, item in value.items()) + "}"
     if isinstance(value, list):
         return "[" + ", ".join(map(_format_value, value)) + "]"
-    return str(load_tomlkit().item(value).as_string())
+    return tomlkit.item(value).as_string()

@@ -89,7 +89,7 @@ async def _check_route(shells: TrustsHosts, host: str) -> tuple[Route, str]:
 async def _check_name(address: str) -> str:
     try:
         results = await asyncio.get_running_loop().getaddrinfo(address, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         raise CheckFailed(Reason(f"name {address} cannot be resolved", ReasonCode.UNRESOLVED_NAME)) from None
     return ", ".join(dict.fromkeys(str(result[4][0]) for result in results))
 

@@ -3,11 +3,13 @@
 import os
 from pathlib import Path
 
+lazy import keyring
+lazy import keyring.errors
+
 from console.config.clusterfile import ClusterFile
 from console.connections.file import list_secret_references
 from console.system.error import OperatorError
 from console.system.files import expand_home, write_atomically
-from console.system.imports import load_keyring
 from console.values.immutable import Immutable
 
 
@@ -26,7 +28,6 @@ class MissingSecret(Immutable):
         if self.source == "file":
             _write_file(expand_home(self.name), value)
             return
-        keyring = load_keyring()
         service, _, user = self.name.partition("/")
         try:
             keyring.set_password(service, user, value)
@@ -59,7 +60,6 @@ def _is_free_in_own_folder(path: Path) -> bool:
 
 
 def _is_free_in_keyring(name: str) -> bool:
-    keyring = load_keyring()
     service, _, user = name.partition("/")
     try:
         return not keyring.get_password(service, user)

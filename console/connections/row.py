@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from enum import StrEnum
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec import field
 from msgspec.structs import replace
@@ -14,7 +14,6 @@ from console.ports.secrets import describe_plugin_failure
 from console.values.immutable import Immutable
 from console.values.reason import ReasonCode, classify, describe_timeout
 
-ValueT = TypeVar("ValueT")
 TEST_TIMEOUT_S = 10.0
 DEFAULT_FIX_HINT = "Check its log, and test the connection by hand from this machine"
 START_SERVICE_FIX = "Start the service there, or correct address and port in the cluster file"
@@ -122,7 +121,7 @@ class ConnectionTester:
         self.emit(row)
         return row
 
-    async def read(
+    async def read[ValueT](
         self,
         subject: str,
         test: str,

@@ -46,7 +46,7 @@ class BalancerFixture(PluginFixture, kw_only=True):
     """Sticky sessions work for a server that is added at run time."""
     counts_sessions: bool = True
     min_weight: int = 0
-    open_session: Callable[["BalancerFixture"], AbstractAsyncContextManager[object]] = nullcontext
+    open_session: Callable[[BalancerFixture], AbstractAsyncContextManager[object]] = nullcontext
     """Keeps a session to the server open; by default, the tests depend on those of other clients."""
     initial_servers: Mapping[BackendServerKey, PoolMember] = field(default_factory=dict)
     """All servers before the first test, by backend and server."""

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Awaitable, Callable
 from enum import StrEnum
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from msgspec import field
 
@@ -16,10 +16,8 @@ POLL_INTERVAL_S = 0.05
 DEFAULT_TIMEOUT_S = 20.0
 """Seconds for slow operations, such as a reload or a health check."""
 
-FixtureT = TypeVar("FixtureT", bound="PluginFixture")
-ResultT = TypeVar("ResultT")
-BehaviourTest = Callable[[FixtureT], Awaitable[None]]
-Precondition = Callable[[FixtureT], Awaitable[bool]]
+type BehaviourTest[FixtureT] = Callable[[FixtureT], Awaitable[None]]
+type Precondition[FixtureT] = Callable[[FixtureT], Awaitable[bool]]
 MAX_RAW_OUTPUT_LENGTH = 16 * 1024 * 1024
 """The maximum length of one document in characters."""
 
@@ -50,7 +48,7 @@ class BehaviourResult(StrEnum):
     SKIPPED = "not tried"
 
 
-class Behaviour(Immutable, Generic[FixtureT]):
+class Behaviour[FixtureT: PluginFixture](Immutable):
     """A sentence that describes the behaviour, and its test."""
 
     name: str
@@ -70,7 +68,7 @@ class BehaviourOutcome(Immutable):
     reason: str = ""
 
 
-class Suite(Immutable, Generic[FixtureT]):
+class Suite[FixtureT: PluginFixture](Immutable):
     """All behaviours of one port."""
 
     port: str
@@ -93,7 +91,9 @@ class Suite(Immutable, Generic[FixtureT]):
         return add
 
 
-async def run_behaviour(behaviour: Behaviour[FixtureT], subject: FixtureT, *, may_change: bool) -> BehaviourOutcome:
+async def run_behaviour[FixtureT: PluginFixture](
+    behaviour: Behaviour[FixtureT], subject: FixtureT, *, may_change: bool
+) -> BehaviourOutcome:
     """Test one behaviour, then restore what it changed; raises nothing except when cancelled."""
     if not all(isinstance(subject.tested_plugin, capability) for capability in behaviour.capabilities):
         return BehaviourOutcome(behaviour.name, BehaviourResult.UNSUPPORTED)
@@ -109,7 +109,7 @@ async def run_behaviour(behaviour: Behaviour[FixtureT], subject: FixtureT, *, ma
     return outcome
 
 
-async def _run_check(behaviour: Behaviour[FixtureT], subject: FixtureT) -> BehaviourOutcome:
+async def _run_check[FixtureT: PluginFixture](behaviour: Behaviour[FixtureT], subject: FixtureT) -> BehaviourOutcome:
     try:
         if behaviour.precondition and not await behaviour.precondition(subject):
             return BehaviourOutcome(behaviour.name, BehaviourResult.UNSUPPORTED)
@@ -151,7 +151,7 @@ async def expect_refusal(request: Awaitable[object], message: str) -> str:
     return reason
 
 
-async def poll_until(
+async def poll_until[ResultT](
     read: Callable[[], Awaitable[ResultT]],
     condition: Callable[[ResultT], object],
     message: str,
@@ -163,7 +163,9 @@ async def poll_until(
     return value
 
 
-async def run_suite(suite: Suite[FixtureT], subject: FixtureT, *, may_change: bool) -> AsyncIterator[BehaviourOutcome]:
+async def run_suite[FixtureT: PluginFixture](
+    suite: Suite[FixtureT], subject: FixtureT, *, may_change: bool
+) -> AsyncIterator[BehaviourOutcome]:
     for behaviour in suite.behaviours:
         yield await run_behaviour(behaviour, subject, may_change=may_change)
 

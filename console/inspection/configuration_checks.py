@@ -56,7 +56,7 @@ async def verify_node_configuration(
         return await _test(node, program, timeout_s) if supports(program, VerifiesConfiguration) else UNSUPPORTED
 
     return combine_verifications(
-        await run_together(*map(test_service, services, substitutes), *map(test_program, others))
+        await run_together(*map(test_service, services, substitutes, strict=True), *map(test_program, others))
     )
 
 

@@ -115,7 +115,7 @@ async def _read_key(plugins: PluginInstances, host: str) -> HostKey | None:
     try:
         async with asyncio.timeout(HOST_TIMEOUT_S):
             return await plugins.shells.shown(host)
-    except (ShellError, TimeoutError):
+    except ShellError, TimeoutError:
         return None  # `problem` has the reason already
 
 

@@ -4,7 +4,6 @@ import asyncio
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -12,9 +11,7 @@ from console.cluster.findings.finding import affects_verdict, get_layer
 from console.cluster.snapshot import Finding, Snapshot
 from console.system.key_priority import KEY_PRIORITY
 from console.system.tasks import TaskOwner, report_failure
-
-if TYPE_CHECKING:
-    from console.inspection.evidence import EvidenceGatherer, EvidenceSource
+lazy from console.inspection.evidence import EvidenceGatherer, EvidenceSource
 
 MAX_CAUSES = 3
 MARGIN_CODES = ("last-serving-server", "no-spare-vote")
@@ -29,7 +26,7 @@ ONE_SHOT_TIMEOUT_S = 5.0
 class Investigation:
     """`publish` is called when there is something new to show."""
 
-    def __init__(self, source: "EvidenceSource", tasks: TaskOwner, publish: Callable[[], object]) -> None:
+    def __init__(self, source: EvidenceSource, tasks: TaskOwner, publish: Callable[[], object]) -> None:
         self._source = source
         self._tasks = tasks
         self._publish = publish
@@ -48,8 +45,6 @@ class Investigation:
         self._started_at = self._started_at or snapshot.at
         causes = _list_causes(snapshot)
         if causes and self._gatherer is None:
-            from console.inspection.evidence import EvidenceGatherer
-
             self._gatherer = EvidenceGatherer(self._source, self._tasks, self._publish_soon)
         if self._gatherer:
             self._gatherer.update(causes, snapshot, is_time_known=snapshot.at - self._started_at > FIRST_FINDINGS_TIME)

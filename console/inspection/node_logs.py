@@ -13,7 +13,7 @@ from console.instances.service_group import ServiceGroup
 from console.ports.capabilities import supports
 from console.ports.protocols import ExplainsLog, LogRequest, ReadsLogs, ShellError, TellsLog
 from console.ports.secrets import describe_plugin_failure, hide_secrets
-from console.system.imports import load_log_masking
+lazy from console.cluster.evidence.masking import mask_entry
 
 READ_TIMEOUT_S = 20.0
 MAX_PROBLEM_LENGTH = 600
@@ -104,7 +104,6 @@ def _remove_copies(excerpts: Sequence[LogExcerpt]) -> Iterator[LogExcerpt]:
 
 
 def _mask_entries(excerpts: Sequence[LogExcerpt], secrets: Collection[str]) -> tuple[LogExcerpt, ...]:
-    mask_entry = load_log_masking().mask_entry
     return tuple(
         replace(excerpt, entries=tuple(mask_entry(entry, secrets) for entry in excerpt.entries)) for excerpt in excerpts
     )

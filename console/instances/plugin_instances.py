@@ -37,7 +37,7 @@ from console.ports.protocols import (
     TellsPermissions,
     Use,
 )
-from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON, ProtocolT
+from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 from console.ports.secrets import Secret, resolve_secret
 from console.ports.sudo_passwords import get_sudo_passwords
 from console.system.tasks import CANCEL_INTERVAL_S, TaskOwner, run_together
@@ -176,7 +176,7 @@ class PluginInstances(Immutable, kw_only=True):
     get_log_reader: Callable[[], LogReader] = make_log_reader
 
     @classmethod
-    def from_file(cls, file: ClusterFile) -> "PluginInstances":
+    def from_file(cls, file: ClusterFile) -> PluginInstances:
         """Make every plugin that the file names; connects to nothing yet. Raises ClusterFileError."""
         table = file.table
         shells = PluginFactory(file).make_optional("shell", table.shell)
@@ -220,7 +220,7 @@ class PluginInstances(Immutable, kw_only=True):
             f"there is no load balancer '{name}'; {format_name_suggestion(name, self.balancers)}there are: {known}"
         )
 
-    def require_capability(self, protocol: type[ProtocolT], balancer: str = "") -> ProtocolT:
+    def require_capability[ProtocolT](self, protocol: type[ProtocolT], balancer: str = "") -> ProtocolT:
         """The plugin of a load balancer, or else of the replica set. Raises Refused if it lacks this capability."""
         port = self.get_balancer(balancer) if balancer else self.replica_set
         if not isinstance(port, protocol):
@@ -285,7 +285,7 @@ class PluginInstances(Immutable, kw_only=True):
         return [self.replica_set, *(port for group in groups for port in group.values())]
 
 
-def _get_node_plugin(plugins: Mapping[str, ProtocolT], node: str, key: str) -> ProtocolT:
+def _get_node_plugin[ProtocolT](plugins: Mapping[str, ProtocolT], node: str, key: str) -> ProtocolT:
     if node not in plugins:
         raise Refused(f"{node} has no `{key}` in the cluster file: add it to its [[nodes]] table")
     return plugins[node]

@@ -24,9 +24,9 @@ from console.cluster.snapshot import Probe, ProbeFailure, SuccessState, Traffic
 from console.cluster.snapshot.traffic import ErrorPage
 from console.cluster.text import clean
 from console.ports.protocols import ProbePort, ProbeReply, ProbesOtherAddress
-from console.system.imports import load_log_masking
 from console.system.tasks import TaskOwner, run_together
 from console.values.reason import TUNNEL_FAILURES, ReasonCode, classify
+lazy from console.cluster.evidence.masking import mask_log_text
 
 PROBES_PER_ROUND = 4
 """Requests of a round if nothing else would show that one server of several fails."""
@@ -230,8 +230,7 @@ def _add_failure(probe: Probe, result: SuccessState, reply: ProbeReply) -> Probe
     """The page is masked like a log, because its title may be the text of an exception."""
     page = None
     if reply.status and (reply.page_title or reply.retry_after):
-        mask = load_log_masking().mask_log_text
-        title, retry_after = (clean(mask(text)) for text in (reply.page_title, reply.retry_after))
+        title, retry_after = (clean(mask_log_text(text)) for text in (reply.page_title, reply.retry_after))
         page = ErrorPage(status=reply.status, title=title, retry_after=retry_after)
     return replace(probe, result=result, failure=reply.failure, reason=reply.reason, page=page)
 

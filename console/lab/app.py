@@ -129,7 +129,7 @@ def _parse_token(request: Request) -> str | None:
 def _parse_field(body: bytes, name: str) -> str | None:
     try:
         return str(json.loads(body)[name])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

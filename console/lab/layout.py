@@ -57,7 +57,7 @@ class Ports(msgspec.Struct, frozen=True):
     stats: int = 9999
     ssh: int = 2222
 
-    def with_offset(self, offset: int) -> "Ports":
+    def with_offset(self, offset: int) -> Ports:
         """Return every port moved up by a number, for a machine where the usual ones are taken."""
         return Ports(**{field: getattr(self, field) + offset for field in self.__struct_fields__})
 

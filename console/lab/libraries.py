@@ -4,23 +4,21 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any
+
+lazy import httpx
+lazy import pymongo
 
 from console.lab.error import LabError, UnavailableError
 from console.system.installation import make_install_command
 
-if TYPE_CHECKING:
-    import pymongo
-
-MongoClient: TypeAlias = "pymongo.MongoClient[dict[str, Any]]"
+type MongoClient = pymongo.MongoClient[dict[str, Any]]
 NETWORK_TIMEOUT_S = 30
 
 
 @contextmanager
 def connect_to_mongodb(uri: str, failure: str = "{error}", **options: Any) -> Iterator[MongoClient]:
     """Yield a client. Raises LabError for each error of PyMongo, with `failure` as the template of the message."""
-    import pymongo
-
     try:
         with pymongo.MongoClient[dict[str, Any]](uri, **options) as client:
             yield client
@@ -30,8 +28,6 @@ def connect_to_mongodb(uri: str, failure: str = "{error}", **options: Any) -> It
 
 def read_url(url: str) -> Iterator[bytes]:
     """Yield the body in chunks. Raises UnavailableError."""
-    import httpx
-
     try:
         with httpx.stream("GET", url, follow_redirects=True, timeout=NETWORK_TIMEOUT_S) as response:
             if not response.is_success:

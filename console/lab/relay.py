@@ -29,7 +29,7 @@ class _Link(threading.Thread):
     """One relayed connection. A thread for each direction needs less CPU time than the event loop."""
 
     def __init__(
-        self, node: str, client: socket.socket, source_port: int, service: Endpoint, on_end: Callable[["_Link"], None]
+        self, node: str, client: socket.socket, source_port: int, service: Endpoint, on_end: Callable[[_Link], None]
     ) -> None:
         super().__init__(daemon=True)
         self.node = node

@@ -53,7 +53,7 @@ class AcceptedFaults:
     def _read(self) -> dict[AcceptedRisk, AcceptedRisk]:
         try:
             risks = msgspec.json.decode(read_limited(self._path, MAX_FILE_BYTES), type=_FaultFile).risks
-        except (OSError, ValueError, RecursionError):
+        except OSError, ValueError, RecursionError:
             return {}
         return _index_by_table(risks)
 

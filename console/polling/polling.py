@@ -107,7 +107,7 @@ class Poller:
         self._checks = BalancerCheckTracker()
         self.inspector = Inspector(lambda: self._readers, self._put, self._read_stamp)
 
-    async def __aenter__(self) -> "Poller":
+    async def __aenter__(self) -> Poller:
         self._start_tasks()
         return self
 

@@ -143,7 +143,7 @@ class PolledSource:
         """Apply the current interval, which may be shorter than when the wait began."""
         self._woken.set()
 
-    async def poll(self, interval_s: Callable[["PolledSource"], float]) -> AsyncIterator[tuple[View, float]]:
+    async def poll(self, interval_s: Callable[[PolledSource], float]) -> AsyncIterator[tuple[View, float]]:
         """Yield each view with the time at which its read began; a failed plugin is reported as a view."""
         delay_s = min(BACKGROUND_READ_DELAY_S, self.pace.min_interval_s) if self.background else 0.0
         if self.node:

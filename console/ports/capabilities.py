@@ -1,6 +1,6 @@
 """Optional capabilities of plugins; a load balancer's missing ones are reported before a plan is made."""
 
-from typing import Any, TypeGuard, TypeVar
+from typing import Any, TypeGuard
 
 from msgspec.structs import replace
 
@@ -11,10 +11,8 @@ from console.ports.protocols import BalancerPort, Persists, SetsAdmin
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 from console.values.identity_cache import cache_by_identity
 
-CapabilityT = TypeVar("CapabilityT")
 
-
-def supports(plugin: object, protocol: type[CapabilityT]) -> TypeGuard[CapabilityT]:
+def supports[CapabilityT](plugin: object, protocol: type[CapabilityT]) -> TypeGuard[CapabilityT]:
     """For a plugin that may be None: after `isinstance`, mypy would skip the code that uses it as unreachable."""
     return isinstance(plugin, protocol)
 
@@ -27,7 +25,7 @@ def mark_unsupported_backends(port: BalancerPort, view: BalancerView) -> Balance
     return replace(view, pools=tuple(_add_refusals(missing, reported.get(name, Backend(name=name))) for name in names))
 
 
-@cache_by_identity  # before Python 3.12, each check of a protocol takes longer than the rest of a read
+@cache_by_identity
 def _list_missing_protocols(port: BalancerPort) -> list[type]:
     return [kind for kind in _list_protocols("balancer") if not isinstance(port, kind)]
 

@@ -18,17 +18,18 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
+lazy from importlib.metadata import EntryPoint, EntryPoints, entry_points
 
 from console.cluster.layout import NodeLine
 from console.cluster.text import format_name_suggestion, inflect
 from console.ports.secrets import describe_error
 from console.system.files import describe_world_writable_risk, is_missing
 from console.values.immutable import Immutable
+lazy from console.ports.interface import list_missing_methods
+lazy from console.ports.protocols import Tunnel
 
-if TYPE_CHECKING:  # not imported before the first frame, to start faster
-    from importlib.metadata import EntryPoint, EntryPoints
-
-    from console.ports.protocols import Shells, Tunnel
+if TYPE_CHECKING:  # a dataclass loads the types of its fields, even if their import is lazy
+    from console.ports.protocols import Shells
     from console.ports.sudo_passwords import SudoPasswords
 
 PORT_NAMES = (
@@ -64,7 +65,7 @@ class Context:
 
     name: str
     """The name of its load balancer, replica set or node: `lb1`, `rs0`."""
-    shells: "Shells | None" = None
+    shells: "Shells | None" = None  # noqa: UP037
     """The hosts, where the cluster file has a `[shell]` table."""
     nodes: Mapping[str, str] = field(default_factory=dict)
     """Addresses of the cluster's nodes by name."""
@@ -72,13 +73,13 @@ class Context:
     """The same nodes with their ports and roles, and which are spare."""
     hosts: Mapping[str, str] = field(default_factory=dict)
     """The shell name of each node that has a shell."""
-    sudo_passwords: "SudoPasswords | None" = None
+    sudo_passwords: "SudoPasswords | None" = None  # noqa: UP037
     """Only for the plugin of `[shell]`, if the operator was asked."""
     virtual_addresses: tuple[str, ...] = ()
     """Those of the load balancers; only for the plugin of `[shell]`."""
 
     @property
-    def tunnel(self) -> "Tunnel | None":
+    def tunnel(self) -> Tunnel | None:
         """What all TCP connections must go through; None: they are direct."""
         return getattr(self.shells, "tunnel", None)
 
@@ -184,8 +185,6 @@ class PluginLoader(Immutable):
 
 def _check_provider(name: str, port: str, provider: type[Any]) -> None:
     """Raises PluginError if the class lacks something that its port requires."""
-    from console.ports.interface import list_missing_methods  # imports the protocols, as the plugin has done already
-
     if port not in PORT_NAMES:
         return
     if not isinstance(provider, type):
@@ -198,13 +197,11 @@ def _check_provider(name: str, port: str, provider: type[Any]) -> None:
         raise PluginError(f"plugin '{name}': class {provider.__name__} lacks the {noun} {names}, required for {port}")
 
 
-def _list_entry_points() -> "EntryPoints":
-    from importlib.metadata import entry_points  # slow to import, and bundled plugins do not need it
-
+def _list_entry_points() -> EntryPoints:
     return entry_points(group=ENTRY_POINT_GROUP)
 
 
-def _import_installed(entry: "EntryPoint") -> ModuleType:
+def _import_installed(entry: EntryPoint) -> ModuleType:
     try:
         module = entry.load()
     except Exception as error:

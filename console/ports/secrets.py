@@ -4,11 +4,14 @@ import os
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
+lazy import keyring
+lazy import keyring.errors
+
 from console.system.files import expand_home, read_limited
-from console.system.imports import load_keyring, load_log_masking
 from console.toml.textfile import decode_text
 from console.values.masking import SECRET_MASK, mask_passwords, mask_query, mask_values
 from console.values.reason import Reason, describe_timeout
+lazy from console.cluster.evidence import masking
 
 MAX_SECRET_BYTES = 64 * 1024
 SECRET_SOURCES = ("env", "file", "keyring", "ask")
@@ -16,7 +19,7 @@ _SECRET_VARIABLES: set[str] = set()
 """The environment variables from which secrets were read."""
 _SECRET_VALUES: set[str] = set()
 """Every secret of this process, also as `repr` quotes it."""
-_TYPED_SECRETS_BY_FILE: dict[Path, dict[str, "Secret"]] = {}
+_TYPED_SECRETS_BY_FILE: dict[Path, dict[str, Secret]] = {}
 
 
 class Secret:
@@ -48,7 +51,7 @@ def hide_secrets(message: str, secrets: Collection[str] = _SECRET_VALUES) -> str
 
 def mask_log_text(text: str, secrets: Collection[str] = ()) -> str:
     """A program's text, printable and with `***` for these secrets, queries, tokens, arguments and documents."""
-    return str(load_log_masking().mask_log_text(text, secrets))
+    return masking.mask_log_text(text, secrets)
 
 
 def describe_error(error: BaseException | None) -> str:
@@ -131,7 +134,6 @@ def _from_file(path: Path) -> Secret:
 
 
 def _from_keyring(name: str) -> Secret:
-    keyring = load_keyring()
     service, _, user = name.partition("/")
     try:
         value = keyring.get_password(service, user)

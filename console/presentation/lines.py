@@ -3,7 +3,7 @@
 import re
 import textwrap
 from collections.abc import Sized
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from console.cluster.text import clean
 from console.presentation.rows import StatusLevel
@@ -27,7 +27,6 @@ class Span(NamedTuple):
 
 Line = tuple[Span, ...]
 """Without parts: a blank line, which may be left out for lack of room."""
-AnyLine = TypeVar("AnyLine", bound=Sized)
 
 
 def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> list[Line]:
@@ -57,7 +56,7 @@ def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> li
     return lines
 
 
-def drop_blank_lines(lines: list[AnyLine], height: int) -> list[AnyLine]:
+def drop_blank_lines[AnyLine: Sized](lines: list[AnyLine], height: int) -> list[AnyLine]:
     """Without as many blank lines as are needed to fit a height, the last ones first."""
     blanks = [index for index, line in enumerate(lines) if not line]
     dropped = blanks[::-1][: max(0, len(lines) - height)]

@@ -21,7 +21,7 @@ class Row(NamedTuple):
     label: str
     value: str = ""
     status: Status = Status()
-    details: Sequence["Row"] = ()
+    details: Sequence[Row] = ()
 
 
 class Section(NamedTuple):

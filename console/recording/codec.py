@@ -1,12 +1,12 @@
 """Values as they are stored: JSON without secrets, compressed with zstd."""
 
 import re
-import sys
 from collections.abc import Callable, Iterable, Iterator
+from compression import zstd
 from contextlib import suppress
 from enum import Enum
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -17,12 +17,6 @@ from console.recording.database import Database, RecordingError
 from console.recording.masking import mask_document
 from console.values.bytesize import format_bytes
 
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
-
-DecodedT = TypeVar("DecodedT")
 MAX_UNPACKED_BYTES = 256 * 2**20
 """Of one block."""
 MAX_VALUE_EXPANSION = 250
@@ -51,13 +45,13 @@ def encode(value: object) -> bytes:
     return document
 
 
-def decode(document: bytes, kind: type[DecodedT]) -> DecodedT | None:
+def decode[DecodedT](document: bytes, kind: type[DecodedT]) -> DecodedT | None:
     """The value, with texts that are safe to show; None if the document is invalid."""
     document = mask_document(document)
     try:
         value = msgspec.json.decode(document, type=kind, strict=False)
         text = document.decode()
-    except (ValueError, msgspec.DecodeError, RecursionError):
+    except ValueError, msgspec.DecodeError, RecursionError:
         return None
     return value if text.isprintable() and "\\" not in text.replace('\\"', "") else _map_texts(value, _clean_text)
 
@@ -67,7 +61,7 @@ def pack(value: object) -> bytes:
     return zstd.compress(encode(value))
 
 
-def unpack(database: Database, data: bytes, kind: type[DecodedT]) -> DecodedT | None:
+def unpack[DecodedT](database: Database, data: bytes, kind: type[DecodedT]) -> DecodedT | None:
     """Raises RecordingError if it expands too much."""
     return decode(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b""), kind)
 

@@ -69,7 +69,7 @@ class Database:
         self.connection = sqlite3.connect(uri, uri=True, timeout=BUSY_TIMEOUT_S, check_same_thread=False)
 
     @classmethod
-    def open_for_reading(cls, path: Path) -> "Database":
+    def open_for_reading(cls, path: Path) -> Database:
         """Needs neither write access nor free disk space. Raises RecordingError."""
         _check_readable(path)
         # Without a write-ahead log there is no writer, and `mode=ro` would have to create files.

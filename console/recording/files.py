@@ -71,7 +71,7 @@ def _set_access(path: Path, group: str, mode: int) -> None:
     try:
         if group:
             os.chown(path, -1, grp.getgrnam(group).gr_gid)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise RecordingError(f"There is no group '{group}'. Create it, or change `group` in [recording]") from None
     except PermissionError:
         raise RecordingError(f"Cannot share {path} with group '{group}'. Add this user to that group") from None

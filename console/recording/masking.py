@@ -11,8 +11,8 @@ from functools import lru_cache
 import msgspec
 
 from console.cluster.snapshot import Snapshot
-from console.system.imports import load_log_masking
 from console.values.masking import SECRET_MASK
+lazy from console.cluster.evidence.masking import mask_recorded_text
 
 QUOTING_FIELD_PATTERN = re.compile(
     rb'("(?:text|request|health_error|reason|message|title|evidence)":)("(?>(?:[^"\\]++|\\.)+)")'
@@ -35,7 +35,7 @@ def _mask_string(encoded: bytes) -> bytes:
         text = msgspec.json.decode(encoded, type=str)
     except ValueError:
         return encoded
-    return msgspec.json.encode(load_log_masking().mask_recorded_text(text))
+    return msgspec.json.encode(mask_recorded_text(text))
 
 
 def _find_false_hosts(snapshot: Snapshot) -> Iterator[str]:

@@ -6,7 +6,6 @@ from datetime import UTC, datetime
 from math import inf
 from operator import attrgetter
 from pathlib import Path
-from typing import TypeVar
 
 from msgspec import field
 
@@ -22,7 +21,6 @@ from console.recording.summaries import choose_resolution_s, get_summary_ids, me
 from console.system.files import is_missing
 from console.values.immutable import Immutable
 
-DecodedT = TypeVar("DecodedT")
 INITIAL_SEARCH_WINDOW_S = 600.0
 """Searched first, because listing all segments takes longer than unpacking one."""
 
@@ -158,7 +156,7 @@ class Recording:
                 *describe_corrupt_data(database, *_to_seconds(start, end)),
             ]
 
-    def _read_values(
+    def _read_values[DecodedT](
         self, table: Table, kind: type[DecodedT], start: datetime | None = None, end: datetime | None = None
     ) -> list[tuple[Row, DecodedT]]:
         start_s, end_s = _to_seconds(start, end)

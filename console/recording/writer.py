@@ -86,7 +86,7 @@ class RecordingWriter:
             segment = self._extend_segment(database, at_s)
             self._json_bytes += len(documents[0])
             self.min_interval_s = len(documents[0]) / MAX_JSON_BYTES_PER_S
-            blocks = list(map(StreamCompressor.compress, self._compressors, documents))
+            blocks = list(map(StreamCompressor.compress, self._compressors, documents, strict=True))
             self._stored_bytes += sum(map(len, blocks))
             self._check_free_space(self._stored_bytes)
             with database.connection:

@@ -29,11 +29,11 @@ class Archive(Immutable):
     """None for an exported file, which contains its entries of the journal."""
 
     @classmethod
-    def from_cluster(cls, file: ClusterFile, state_dir: Path) -> "Archive":
+    def from_cluster(cls, file: ClusterFile, state_dir: Path) -> Archive:
         return cls(Recording(find_recording_path(file, state_dir)), file.table.name, state_dir)
 
     @classmethod
-    def from_export(cls, path: Path) -> "Archive":
+    def from_export(cls, path: Path) -> Archive:
         """Raises RecordingError."""
         recording = Recording(path)
         return cls(recording, recording.read_info().cluster)

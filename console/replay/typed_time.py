@@ -28,7 +28,7 @@ def parse_time(text: str, reference: datetime, *, in_past: bool = False) -> date
             at = None
         if at and at.year in VALID_YEARS:
             return at.astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         pass
     raise OperatorError(f"Cannot read the time '{text}': expected {TIME_FORMAT_HINT}")
 

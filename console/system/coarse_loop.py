@@ -3,16 +3,14 @@
 import asyncio
 from collections.abc import Callable
 from contextvars import Context
-from typing import TypeVarTuple
 
-CallbackArgs = TypeVarTuple("CallbackArgs")
 TIMER_RESOLUTION_S = 0.25
 
 
 class CoarseEventLoop(asyncio.SelectorEventLoop):
     """Fires longer timers together, up to TIMER_RESOLUTION_S late: waking up costs more than most of their work."""
 
-    def call_at(
+    def call_at[*CallbackArgs](
         self,
         when: float,
         callback: Callable[[*CallbackArgs], object],

@@ -9,18 +9,17 @@ The work must have closed its session by then. The full-screen console closes it
 import asyncio
 import gc
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from console.system.tasks import LOG
 
-ResultT = TypeVar("ResultT")
 CANCEL_ROUND_COUNT = 5
 CANCEL_ROUND_S = 1.0
 LONG_COMMAND_S = 15.0
 LONG_COMMAND_GC_THRESHOLD = 10_000
 
 
-def run_in_new_loop(
+def run_in_new_loop[ResultT](
     work: Coroutine[Any, Any, ResultT], loop_factory: Callable[[], asyncio.AbstractEventLoop] | None = None
 ) -> ResultT:
     """As `asyncio.run`. The work itself has no time limit, also after Ctrl-C: it may be waiting for a change to end."""

@@ -24,7 +24,7 @@ def to_file_name(name: str) -> str:
 def is_missing(path: Path) -> bool:
     """False if it may exist in a directory that this user cannot read.
 
-    There, `Path.exists` raises PermissionError, and since Python 3.14 it returns False.
+    There, `Path.exists` returns False too.
     """
     try:
         path.stat()
@@ -131,5 +131,5 @@ def describe_world_writable_risk(path: Path) -> str:
 
 
 def format_file_uri(path: Path) -> str:
-    """Like `Path.as_uri`, which loads an HTTP client from Python 3.14 on."""
+    """Like `Path.as_uri`, which loads an HTTP client."""
     return f"file://{quote(bytes(path.absolute()))}"

@@ -35,5 +35,5 @@ def _read_origin() -> dict[str, Any]:
     """Where it was installed from, as the installer recorded it; empty for a package from an index."""
     try:
         return json.loads(distribution(PACKAGE_NAME).read_text("direct_url.json") or "{}")  # type: ignore[no-any-return]
-    except (PackageNotFoundError, ValueError):
+    except PackageNotFoundError, ValueError:
         return {}

@@ -10,7 +10,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from console.system.imports import load_psutil
+lazy import psutil
 
 RECORD_ORIGIN_KEY = "origin"
 """In a record that a takeover has copied: who wrote it first, when, and with which hash."""
@@ -35,12 +35,11 @@ def is_writer_alive(body: Mapping[str, Any]) -> bool:
     """Whether the process that wrote this record still runs."""
     if RECORD_ORIGIN_KEY in body or body.get("host.name") != platform.node() or body.get("boot_id") != read_boot_id():
         return False
-    psutil = load_psutil()
     try:
         pid = int(body["process.pid"])
         same = abs(_read_start_s(pid) - float(body["process.start"])) < START_TIME_TOLERANCE_S
         return same and psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
-    except (psutil.Error, KeyError, TypeError, ValueError):
+    except psutil.Error, KeyError, TypeError, ValueError:
         return False
 
 
@@ -53,7 +52,7 @@ def read_boot_id() -> str:
     """Identity of this boot: process ids from before it are meaningless."""
     with suppress(OSError):
         return Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
-    return str(load_psutil().boot_time())
+    return str(psutil.boot_time())
 
 
 def _read_start_s(pid: int) -> float:
@@ -61,7 +60,6 @@ def _read_start_s(pid: int) -> float:
     with suppress(OSError):  # on Linux, a console then need not load psutil
         fields_after_name = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
         return round(int(fields_after_name[START_TICKS_INDEX]) / os.sysconf("SC_CLK_TCK"), 3)
-    psutil = load_psutil()
     return round(float(psutil.Process(pid).create_time() - psutil.boot_time()), 3)
 
 

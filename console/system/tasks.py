@@ -6,13 +6,8 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from contextlib import suppress
 from functools import partial
-from typing import Any, Self, TypeVar, overload
+from typing import Any, Self, overload
 
-ResultT = TypeVar("ResultT")
-SecondT = TypeVar("SecondT")
-ThirdT = TypeVar("ThirdT")
-FourthT = TypeVar("FourthT")
-FifthT = TypeVar("FifthT")
 CANCEL_INTERVAL_S = 2.0
 RESTART_DELAY_S = 1.0
 FAILURE_NOTICE_S = 8.0
@@ -39,21 +34,23 @@ class TaskOwner:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    def start(self, name: str, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
+    def start[ResultT](self, name: str, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
         """Run it once. An exception is reported as a failure, so `work` catches those that it expects."""
         task = asyncio.create_task(work, name=name)  # noqa: TID251
         self._tasks.add(task)
         task.add_done_callback(partial(self._collect, name))
         return task
 
-    def start_shared(self, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
+    def start_shared[ResultT](self, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
         """For `wait_for_shared`: its exception goes only to the callers that still wait, and is no failure."""
         task = asyncio.create_task(work)  # noqa: TID251
         self._tasks.add(task)
         task.add_done_callback(partial(self._collect, ""))
         return task
 
-    async def run_shielded(self, work: Coroutine[Any, Any, ResultT], timeout_s: float | None = None) -> ResultT:
+    async def run_shielded[ResultT](
+        self, work: Coroutine[Any, Any, ResultT], timeout_s: float | None = None
+    ) -> ResultT:
         """Its result or exception, or TimeoutError. It continues if the caller is cancelled or stops waiting."""
         task = self.start_shared(work)
         await asyncio.wait([task], timeout=timeout_s)
@@ -96,17 +93,19 @@ class TaskOwner:
 
 
 @overload
-async def run_together(first: Awaitable[ResultT], second: Awaitable[SecondT], /) -> tuple[ResultT, SecondT]: ...
+async def run_together[ResultT, SecondT](
+    first: Awaitable[ResultT], second: Awaitable[SecondT], /
+) -> tuple[ResultT, SecondT]: ...
 @overload
-async def run_together(
+async def run_together[ResultT, SecondT, ThirdT](
     first: Awaitable[ResultT], second: Awaitable[SecondT], third: Awaitable[ThirdT], /
 ) -> tuple[ResultT, SecondT, ThirdT]: ...
 @overload
-async def run_together(
+async def run_together[ResultT, SecondT, ThirdT, FourthT](
     first: Awaitable[ResultT], second: Awaitable[SecondT], third: Awaitable[ThirdT], fourth: Awaitable[FourthT], /
 ) -> tuple[ResultT, SecondT, ThirdT, FourthT]: ...
 @overload
-async def run_together(
+async def run_together[ResultT, SecondT, ThirdT, FourthT, FifthT](
     first: Awaitable[ResultT],
     second: Awaitable[SecondT],
     third: Awaitable[ThirdT],
@@ -115,7 +114,7 @@ async def run_together(
     /,
 ) -> tuple[ResultT, SecondT, ThirdT, FourthT, FifthT]: ...
 @overload
-async def run_together(*parts: Awaitable[ResultT]) -> tuple[ResultT, ...]: ...
+async def run_together[ResultT](*parts: Awaitable[ResultT]) -> tuple[ResultT, ...]: ...
 async def run_together(*parts: Awaitable[Any]) -> tuple[Any, ...]:
     """Run them side by side, and return their results in order. The first exception cancels the rest, and is raised.
 
@@ -184,7 +183,7 @@ async def _restart_after_failures(name: str, function: Callable[[], Awaitable[ob
 async def cancel_and_wait(tasks: Iterable[asyncio.Task[object]]) -> None:
     """Cancel the tasks until they have ended, and discard their results.
 
-    Once is not enough: on Python 3.11, `asyncio.wait_for` in a library loses a cancellation that meets a result.
+    Once is not enough: a library may lose a cancellation that meets a result.
     """
     pending = set(tasks)
     all_tasks = pending

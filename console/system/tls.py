@@ -16,10 +16,8 @@ TLS_ALERT_PATTERN = "^(TLSV1|SSLV3)"
 def make_client_context(ca_file: Path | str = "", ca_text: str = "") -> ssl.SSLContext:
     """Verify chain and name as curl does, with these authorities or else those of this system. Raises OSError."""
     context = ssl.create_default_context(cafile=ca_file or None, cadata=ca_text or None)
-    # From 3.13 on, Python rejects the authority that `openssl req -x509` makes, because it has no key usage.
+    # By default, Python rejects the authority that `openssl req -x509` makes, because it has no key usage.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    # Before 3.13, it rejects an intermediate authority without its root.
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     return context
 
 

@@ -4,14 +4,13 @@ import asyncio
 import inspect
 import time
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
-ResultT = TypeVar("ResultT")
 POLL_INTERVAL_S = 0.1
 
 
 @overload
-async def wait_until(
+async def wait_until[ResultT](
     evaluate: Callable[[], Awaitable[ResultT]],
     timeout_s: float,
     *,
@@ -21,7 +20,7 @@ async def wait_until(
     interval_s: float = ...,
 ) -> ResultT: ...
 @overload
-async def wait_until(
+async def wait_until[ResultT](
     evaluate: Callable[[], ResultT],
     timeout_s: float,
     *,
@@ -30,7 +29,7 @@ async def wait_until(
     stop: Callable[[ResultT], object] | None = ...,
     interval_s: float = ...,
 ) -> ResultT: ...
-async def wait_until(
+async def wait_until[ResultT](
     evaluate: Callable[[], Any],
     timeout_s: float,
     *,
@@ -60,10 +59,10 @@ async def wait_until(
         await asyncio.sleep(min(interval_s, left_s))
 
 
-async def wait_for_shared(future: asyncio.Future[ResultT]) -> ResultT:
+async def wait_for_shared[ResultT](future: asyncio.Future[ResultT]) -> ResultT:
     """Its result; cancelling this call does not cancel it. Its owner must retrieve an exception that comes later.
 
-    With `asyncio.shield`, Python 3.14 prints such an exception with its traceback.
+    With `asyncio.shield`, Python prints such an exception with its traceback.
     """
     if not future.done():
         await asyncio.wait([future])

@@ -155,7 +155,7 @@ def decode_summary(text: str) -> DocumentSummary:
         if envelope.version == FORMAT_VERSION and envelope.checksum == compute_digest(bytes(envelope.data)):
             summary: DocumentSummary = msgspec.json.decode(envelope.data, type=DocumentSummary)
             return summary
-    except (msgspec.DecodeError, RecursionError, UnicodeError):
+    except msgspec.DecodeError, RecursionError, UnicodeError:
         raise ValueError(ALTERED_DOCUMENT_MESSAGE) from None
     if envelope.version > FORMAT_VERSION:
         raise NewerFormatError(f"has the format {envelope.version}, which needs a newer Watchkeeper")

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, time
 from enum import Enum
-from typing import Any, TypeVar, get_args, get_type_hints
+from typing import Any, get_args, get_type_hints
 
 import msgspec
 from msgspec import inspect
@@ -18,7 +18,6 @@ from console.cluster.text import clean, format_name_suggestion
 from console.values.bytesize import SIZE_FORMAT_HINT, ByteSize
 from console.values.duration import DURATION_FORMAT_HINT, Duration
 
-DecodedT = TypeVar("DecodedT")
 PARSER_AND_HINT_BY_KEY_SUFFIX: Mapping[str, tuple[Callable[[str], int | float], str]] = {
     "_s": (lambda text: float(Duration(text)), DURATION_FORMAT_HINT),
     "_bytes": (lambda text: int(ByteSize(text)), SIZE_FORMAT_HINT),
@@ -52,7 +51,7 @@ class InvalidValueError(Exception):
         self.message = message
 
 
-def decode_table(
+def decode_table[DecodedT](
     raw: object, target: type[DecodedT], prefix: str, hook: Callable[[type, Any], Any] | None = None
 ) -> DecodedT:
     """Decode into a struct; `hook` decodes values of other types. Raises InvalidValueError."""

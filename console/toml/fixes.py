@@ -33,8 +33,7 @@ SYNTAX_FIXES = (
     (r"""([\[,]\s*)([^\s"',\[\]{}][^"',\[\]{}]*)(?=[,\]])""", r'\1""', 'put each text in quotes, as in ["a", "b"]'),
     (r"""([\[,]\s*)(["'])([^"',\]]*)(?=[,\]])""", r"\1\2\3\2", "add the missing quote at the end of the text"),
     (r"""([\[,]\s*)([^\s"',\]][^"',\]]*)(["'])""", r"\1\3\2\3", "add the missing quote at the beginning of the text"),
-    (r",\s*}", "}", "delete the comma before }"),
-    (r"({[^}]*?),?\s*$", r"\1}", "write everything from { to } on one line"),
+    (r"({[^}]*?),?\s*$", r"\1}", "add the missing } at the end of the table"),
     (r"(\S)\s+(?=[\w.-]+\s*=)", r"\1\n", "write each key on a line of its own"),
     (r"\\", "/", r"write \\ instead of \, or use single quotes"),
 )
@@ -75,7 +74,7 @@ def _suggest_edits(line: str) -> str:
 def _is_valid(line: str) -> bool:
     try:
         tomli.loads(line)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 

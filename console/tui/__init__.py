@@ -1,4 +1,4 @@
-"""Entry point of the interactive console, and the only module of this package that imports inside functions.
+"""Entry point of the interactive console, and the module of this package that decides when the others are loaded.
 
 The console is loaded in stages, so that each is shown without waiting for the next: textual and the application for
 the first frame; the parts of the dashboard for the first snapshot; the session; and all other screens for the first key
@@ -14,7 +14,6 @@ from contextlib import asynccontextmanager
 from functools import partial
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -23,27 +22,34 @@ from console.config.clusterfile import ClusterFile
 from console.config.locations import select_state_dir
 from console.ports.plugins import find_bundled_dir
 from console.tui.cluster_options import set_cluster_cli_options
-
-if TYPE_CHECKING:
-    from console.cluster.snapshot import Snapshot
-    from console.cluster.verdict.verdict import Verdict
-    from console.fleet import Fleet
-    from console.replay.archive import Archive
-    from console.replay.player import ReplayStart
-    from console.session import Session
-    from console.tui.app import Console, FirstReadHandler
-    from console.tui.feed import SnapshotFeed
-    from console.tui.screens.dashboard.history import RecentHistory
-    from console.tui.screens.dashboard.parts import DashboardParts
-    from console.tui.tour import Tour
-    from console.tui.view import Navigation, NodesView, View
+lazy from console.change.journal.opening import open_journal
+lazy from console.cluster.snapshot import Snapshot
+lazy from console.cluster.verdict.verdict import Verdict, assess_cluster
+lazy from console.error_log import start_error_log
+lazy from console.fleet import Fleet
+lazy from console.monitor import create_plugins, start_polling
+lazy from console.replay.archive import Archive
+lazy from console.replay.player import ReplayStart
+lazy from console.session import Session
+lazy from console.tui.app import Console, FirstReadHandler
+lazy from console.tui.feed import SnapshotFeed
+lazy from console.tui.navigation import Navigator
+lazy from console.tui.replay_console import ReplayConsole
+lazy from console.tui.screens.dashboard.history import RecentHistory
+lazy from console.tui.screens.dashboard.parts import DashboardParts
+lazy from console.tui.screens.fleet import FleetScreen
+lazy from console.tui.screens.manual import ManualScreen
+lazy from console.tui.terminal.glyphs import ASCII_CHARSET, CharacterSet
+lazy from console.tui.themes import ANSI_THEME, ThemeLibrary, read_saved_theme
+lazy from console.tui.tour import Tour
+lazy from console.tui.view import Navigation, NodesView, View
 
 _IMPORT_LOCK = threading.Lock()
 """Two threads that import the same packages in a different order can fail with a deadlock."""
 
 
 def run_console(
-    file: "ClusterFile | ReplayStart",
+    file: ClusterFile | ReplayStart,
     state_dir: Path,
     *,
     read_only: bool,
@@ -51,8 +57,8 @@ def run_console(
     mouse: bool = True,
     ascii_only: bool = False,
     config_dir: Path,
-    tour: "Tour | None" = None,
-    load_fleet: "Callable[[], Fleet] | None" = None,
+    tour: Tour | None = None,
+    load_fleet: Callable[[], Fleet] | None = None,
     first_view: str = "dashboard",
     prepare_cluster: Callable[[ClusterFile], None] | None = None,
 ) -> int:
@@ -66,11 +72,6 @@ def run_console(
         # Textual reads these at import. Over a slow connection, fewer frames leave room for what the user types.
         os.environ.setdefault("TEXTUAL_FPS", "30")
         os.environ.setdefault("TEXTUAL_ANIMATIONS", "none")
-    from console.error_log import start_error_log
-    from console.tui.app import Console
-    from console.tui.terminal.glyphs import ASCII_CHARSET, CharacterSet
-    from console.tui.themes import ANSI_THEME, ThemeLibrary, read_saved_theme
-
     themes = ThemeLibrary.from_folders([find_bundled_dir("themes"), config_dir / "themes"])
     if theme:
         try:
@@ -94,8 +95,6 @@ def run_console(
             create_app = partial(Console, name, open_session, tour=tour)
             set_cluster_cli_options(next_file.path, config_dir)
         else:
-            from console.tui.replay_console import ReplayConsole
-
             name = next_file.player.archive.cluster
             create_app = partial(ReplayConsole, next_file)
         file_theme = cluster_file.table.theme if cluster_file else None
@@ -118,13 +117,10 @@ def run_console(
 
 @asynccontextmanager
 async def _open_session(
-    file: ClusterFile, state_dir: Path, read_only: bool, show_first_read: "FirstReadHandler"
-) -> "AsyncIterator[Session]":
+    file: ClusterFile, state_dir: Path, read_only: bool, show_first_read: FirstReadHandler
+) -> AsyncIterator[Session]:
     """Like `Session.open`, but the first frame waits for no import, and the first read not for that of the changes."""
     await asyncio.to_thread(_import_modules, "console.monitor", "console.change.journal.opening")
-    from console.change.journal.opening import open_journal
-    from console.monitor import create_plugins, start_polling
-
     plugins = await create_plugins(file)
     async with (
         open_journal(file, state_dir, read_only=read_only) as (journal, problem),
@@ -132,8 +128,6 @@ async def _open_session(
     ):
         await show_first_read(poller)
         await asyncio.to_thread(_import_modules, "console.session")
-        from console.session import Session
-
         async with Session(file, poller.plugins, poller, journal, problem, state_dir).keep_open(record=True) as session:
             yield session
 
@@ -144,47 +138,33 @@ def _import_modules(*names: str) -> None:
             import_module(name)
 
 
-def create_dashboard_parts(screen: "NodesView", feed: "SnapshotFeed", journal_folder: Path) -> "DashboardParts":
-    from console.tui.screens.dashboard.parts import DashboardParts
-
+def create_dashboard_parts(screen: NodesView, feed: SnapshotFeed, journal_folder: Path) -> DashboardParts:
     return DashboardParts(screen, feed, journal_folder)
 
 
 def create_recent_history(
-    screen: "NodesView", feed: "SnapshotFeed", journal_folder: Path, cluster: str, redraw: Callable[[], None]
-) -> "RecentHistory":
-    from console.tui.screens.dashboard.history import RecentHistory
-
+    screen: NodesView, feed: SnapshotFeed, journal_folder: Path, cluster: str, redraw: Callable[[], None]
+) -> RecentHistory:
     return RecentHistory(screen, feed, journal_folder, cluster, redraw)
 
 
-def create_fleet_view(fleet: "Fleet", current: str) -> "View[None]":
+def create_fleet_view(fleet: Fleet, current: str) -> View[None]:
     """It can be the first view, so it does not wait for the other screens."""
-    from console.tui.screens.fleet import FleetScreen
-
     return FleetScreen(fleet, current)
 
 
-def find_verdict(snapshot: "Snapshot") -> "Verdict":
-    from console.cluster.verdict.verdict import assess_cluster
-
+def find_verdict(snapshot: Snapshot) -> Verdict:
     return assess_cluster(snapshot)
 
 
-def open_archive(file: ClusterFile, state_dir: Path) -> "Archive":
-    from console.replay.archive import Archive
-
+def open_archive(file: ClusterFile, state_dir: Path) -> Archive:
     return Archive.from_cluster(file, state_dir)
 
 
-def create_manual_screen(feed: "SnapshotFeed", topic: str) -> "View[None]":
-    from console.tui.screens.manual import ManualScreen
-
+def create_manual_screen(feed: SnapshotFeed, topic: str) -> View[None]:
     return ManualScreen(feed, topic)
 
 
-def create_navigator(app: "Console") -> "Navigation":
-    with _IMPORT_LOCK:
-        from console.tui.navigation import Navigator
-
+def create_navigator(app: Console) -> Navigation:
+    _import_modules("console.tui.navigation")
     return Navigator(app)

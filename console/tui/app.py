@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, cast
+from typing import Any, ClassVar, cast
 
 from rich.text import Text
 from textual.actions import SkipAction
@@ -38,16 +38,14 @@ from console.tui.themes import DEFAULT_THEME, ThemeLibrary, get_variable_default
 from console.tui.unfinished_work import describe_interrupted_runs
 from console.tui.view import Navigation, View, show_errors
 from console.tui.widgets.common import KeyBar
-
-if TYPE_CHECKING:
-    from console.change.engine.run import Run
-    from console.cluster.snapshot import Snapshot
-    from console.fleet import Fleet
-    from console.monitor import Events
-    from console.polling.polling import Poller
-    from console.session import Session
-    from console.tui.replay.feed import ReplayFeed
-    from console.tui.tour import Tour
+lazy from console.change.engine.run import Run
+lazy from console.cluster.snapshot import Snapshot
+lazy from console.fleet import Fleet
+lazy from console.monitor import Events
+lazy from console.polling.polling import Poller
+lazy from console.session import Session
+lazy from console.tui.replay.feed import ReplayFeed
+lazy from console.tui.tour import Tour
 
 TOUR_CHECK_INTERVAL_S = 0.2
 GC_THRESHOLD = 20_000
@@ -92,7 +90,7 @@ class Console(FailSafeApp):
         *,
         config_dir: Path,
         live: bool = True,
-        tour: "Tour | None" = None,
+        tour: Tour | None = None,
     ):
         super().__init__()
         self._action_targets.add("navigator")
@@ -387,7 +385,7 @@ class Console(FailSafeApp):
         return await self.navigator.stop_runs(reason) if self.live_feed.connected else ""
 
     @property
-    def open_runs(self) -> "list[Run]":
+    def open_runs(self) -> list[Run]:
         return self.live_feed.session.open_runs if self.live_feed.connected else []
 
     async def _follow_session(self) -> None:
@@ -409,12 +407,12 @@ class Console(FailSafeApp):
         finally:
             self._session_opened.set()
 
-    def _show_snapshot(self, snapshot: "Snapshot", events: "Events") -> None:
+    def _show_snapshot(self, snapshot: Snapshot, events: Events) -> None:
         with self.catch_errors():
             self.live_feed.show(snapshot, events)
             self._ask_for_refused_secrets(snapshot)
 
-    def _ask_for_refused_secrets(self, snapshot: "Snapshot") -> None:
+    def _ask_for_refused_secrets(self, snapshot: Snapshot) -> None:
         """Only once, and only on the dashboard, so that it interrupts no other work."""
         if self._has_asked_for_secrets or len(self.screen_stack) != 1:
             return
@@ -422,7 +420,7 @@ class Console(FailSafeApp):
             self._has_asked_for_secrets = True
             self.navigator.ask_for_secrets(refusals)
 
-    async def _show_first_read(self, poller: "Poller") -> None:
+    async def _show_first_read(self, poller: Poller) -> None:
         """Draw the first answers before the session is opened, whose imports would delay them."""
         self._first_read = self._tasks.start("reading the cluster", poller.refresh(background=False))
         await asyncio.wait([self._first_read], timeout=FIRST_READ_WAIT_S)
@@ -432,7 +430,7 @@ class Console(FailSafeApp):
         with suppress(TimeoutError):
             await asyncio.wait_for(drawn.wait(), FIRST_DRAW_WAIT_S)
 
-    async def _finish_first_read(self, session: "Session") -> None:
+    async def _finish_first_read(self, session: Session) -> None:
         """Read all sources once, the hosts last; only changes after that are events."""
         if self._first_read:
             await asyncio.wait([self._first_read])

@@ -4,15 +4,12 @@ import time
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from operator import attrgetter
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from console.system.error import OperatorError
-
-if TYPE_CHECKING:
-    from console.cluster.history.samples import Sample
-    from console.recording.reader import Recording
+lazy from console.cluster.history.samples import Sample
+lazy from console.recording.reader import Recording
 
 TIME_SPAN_LABELS = {900: "15 min", 3600: "1 h", 6 * 3600: "6 h", 86400: "24 h", 7 * 86400: "7 days"}
 """By length in seconds."""
@@ -41,7 +38,7 @@ class ChartHistory:
         """Changes whenever the period or the recorded samples do."""
         self._loaded_s: float | None = None
 
-    def fit_span_s(self, samples: "Sequence[Sample]") -> int:
+    def fit_span_s(self, samples: Sequence[Sample]) -> int:
         """The period that is drawn: a longer one as chosen, the shortest one growing with the data."""
         age_s = samples[-1].at_s - samples[0].at_s if samples and self.span_s == SHORTEST_SPAN_S else self.span_s
         return next((span_s for span_s in GROWING_SPANS_S if span_s >= age_s), self.span_s)
@@ -56,7 +53,7 @@ class ChartHistory:
         self.span_s = next((span_s for span_s in TIME_SPAN_LABELS if span_s > self.span_s), SHORTEST_SPAN_S)
         self.revision += 1
 
-    def load(self, recording: "Recording", end: datetime, end_s: float) -> None:
+    def load(self, recording: Recording, end: datetime, end_s: float) -> None:
         """Read the period before `end`, which is `end_s` by the clock of the charts; call it in a thread."""
         span_s = self.span_s
         offset_s = end_s - end.timestamp()
@@ -69,7 +66,7 @@ class ChartHistory:
             self.recorded = tuple(replace(sample, at_s=sample.at_s + offset_s) for sample in samples)
             self.revision += 1
 
-    def combine_samples(self, recent: "Sequence[Sample]") -> "tuple[Sample, ...]":
+    def combine_samples(self, recent: Sequence[Sample]) -> tuple[Sample, ...]:
         """The recorded and these recent samples, oldest first; the last recent one ends the period."""
         if not recent:
             return ()

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
+lazy from collections.abc import Iterable
 
 from textual.dom import DOMNode
 from textual.signal import Signal
@@ -13,20 +13,16 @@ from console.system.error import OperatorError
 from console.tui import find_verdict
 from console.tui.chart_history import ChartHistory
 from console.values.immutable import Immutable
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from console.change.engine.run import Run
-    from console.change.values.action import ReverseAction
-    from console.cluster.events.timeline_entry import TimelineEntry
-    from console.cluster.history.samples import Sample
-    from console.cluster.incidents.tracker import IncidentTracker
-    from console.cluster.snapshot import Lease, Snapshot
-    from console.cluster.verdict.verdict import Verdict
-    from console.replay.archive import Archive
-    from console.session import Session
-    from console.team.summaries import SharedRun
+lazy from console.change.engine.run import Run
+lazy from console.change.values.action import ReverseAction
+lazy from console.cluster.events.timeline_entry import TimelineEntry
+lazy from console.cluster.history.samples import Sample
+lazy from console.cluster.incidents.tracker import IncidentTracker
+lazy from console.cluster.snapshot import Lease, Snapshot
+lazy from console.cluster.verdict.verdict import Verdict
+lazy from console.replay.archive import Archive
+lazy from console.session import Session
+lazy from console.team.summaries import SharedRun
 
 VIEWS_WITHOUT_SNAPSHOT = ("topology", "timeline", "journal", "fleet", "themes")
 ACCESS_READ_INTERVAL_S = 60.0
@@ -85,29 +81,29 @@ class SnapshotFeed:
         return self._session is not None
 
     @property
-    def session(self) -> "Session":
+    def session(self) -> Session:
         """Raises OperatorError if there is none."""
         if self._session is None:
             raise OperatorError(self.no_session_text)
         return self._session
 
     @property
-    def run(self) -> "Run | None":
+    def run(self) -> Run | None:
         """The change of this console that has started or ended last."""
         return self._session.run if self._session is not None else None
 
     @property
-    def current_run(self) -> "Run | None":
+    def current_run(self) -> Run | None:
         """Like `run`, but a change that has not ended comes first."""
         return self._session.current_run if self._session is not None else None
 
     @property
-    def background_runs(self) -> "list[Run]":
+    def background_runs(self) -> list[Run]:
         """The changes of this console that wait for a copy of data."""
         return [run for run in self._session.open_runs if run.is_in_background] if self._session is not None else []
 
     @property
-    def foreign_background_runs(self) -> "list[SharedRun]":
+    def foreign_background_runs(self) -> list[SharedRun]:
         """Those of other consoles."""
         if self._session is None:
             return []
@@ -115,7 +111,7 @@ class SnapshotFeed:
         return [work for work in self._session.team.list_waiting_runs() if work.all_changes[-1].run not in own]
 
     @property
-    def foreign_lease(self) -> "Lease | None":
+    def foreign_lease(self) -> Lease | None:
         """The lease on screen, unless it belongs to the running change of this console."""
         lease = self.snapshot.lease if self.snapshot else None
         return None if lease and lease.ours and self.connected else lease
@@ -125,14 +121,14 @@ class SnapshotFeed:
         has_data = self.snapshot is not None or name in VIEWS_WITHOUT_SNAPSHOT
         return "" if has_data else "Cannot open this view yet: still connecting to the cluster"
 
-    def require_archive(self) -> "Archive":
+    def require_archive(self) -> Archive:
         """The recording and the journal. Raises OperatorError if the session is not open yet."""
         if self.archive is None:
             raise OperatorError("not connected yet")
         return self.archive
 
     @property
-    def chart_samples(self) -> "tuple[Sample, ...]":
+    def chart_samples(self) -> tuple[Sample, ...]:
         """The samples of the chosen period, oldest first; the last one has the current values."""
         if self._session is None:
             return ()
@@ -148,26 +144,26 @@ class SnapshotFeed:
             self.change_signal.publish(self.snapshot)
 
     @property
-    def last_change_reversal(self) -> "ReverseAction | None":
+    def last_change_reversal(self) -> ReverseAction | None:
         """The action that reverses the newest change of this console that is still in effect; None if there is none."""
         return self._session.next_reversal if self._session else None
 
     def start_recording(self) -> None:
         self.is_recording = True
 
-    def attach_session(self, session: "Session") -> None:
+    def attach_session(self, session: Session) -> None:
         """Set the session, and show its snapshot."""
         self._session = session
         self.show(session.snapshot)
 
-    def publish(self, snapshot: "Snapshot") -> None:
+    def publish(self, snapshot: Snapshot) -> None:
         """Pass a snapshot to all listeners of the session, of which `show` is one."""
         if self._session is None:
             self.show(snapshot)
         else:
             self._session.publish(snapshot)
 
-    def show(self, snapshot: "Snapshot", events: "Iterable[TimelineEntry]" = ()) -> None:
+    def show(self, snapshot: Snapshot, events: Iterable[TimelineEntry] = ()) -> None:
         """Keep a new snapshot and its events, and let the screens draw them."""
         if self.is_recording:
             self.events.extend(events)
@@ -179,7 +175,7 @@ class SnapshotFeed:
             self.snapshot = snapshot
         self.change_signal.publish(self.snapshot)
 
-    def _update_verdict(self, snapshot: "Snapshot") -> None:
+    def _update_verdict(self, snapshot: Snapshot) -> None:
         current = find_verdict(snapshot)
         if self.verdict and self.verdict.outlasts(current, snapshot.at - (self._verdict_at or snapshot.at)):
             return

@@ -91,14 +91,14 @@ class Keymap:
         self.errors = errors
 
     @classmethod
-    def read(cls, config_dir: Path, first_version: str = "") -> "Keymap":
+    def read(cls, config_dir: Path, first_version: str = "") -> Keymap:
         """Read the user's `keys.toml`, which is optional. `first_version` is the one that began their journal."""
         table, errors = _read_table(config_dir / KEYMAP_FILE)
         keymap = cls.from_table(table, is_upgrade=first_version.startswith(EARLIER_VERSIONS))
         return cls(keymap.keys, errors + keymap.errors)
 
     @classmethod
-    def from_table(cls, table: Mapping[str, object], *, is_upgrade: bool = False) -> "Keymap":
+    def from_table(cls, table: Mapping[str, object], *, is_upgrade: bool = False) -> Keymap:
         """Take the valid entries of a table; each mistake names the entry and the fix."""
         keys: dict[str, str] = {}
         errors: list[str] = []

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import msgspec
 from textual.content import Content
@@ -18,9 +18,7 @@ from console.cluster.text import clean
 from console.system.files import read_limited, write_atomically
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_paragraph, format_duration
-
-if TYPE_CHECKING:
-    from console.cluster.snapshot import Snapshot
+lazy from console.cluster.snapshot import Snapshot
 
 LAST_STATE_DIR = "last-state"
 SIZE_LIMIT_BYTES = 256 * 1024
@@ -57,12 +55,12 @@ def read(state_dir: Path, cluster: str) -> LastState | None:
     """The last known state of this cluster, if there is a valid file."""
     try:
         state = msgspec.json.decode(read_limited(_get_path(state_dir, cluster), SIZE_LIMIT_BYTES), type=LastState)
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return None
     return state if state.cluster == cluster and 0 <= state.age_s <= MAX_AGE_S else None
 
 
-def write(state_dir: Path, snapshot: "Snapshot") -> None:
+def write(state_dir: Path, snapshot: Snapshot) -> None:
     """Replace the file; a directory that cannot be written to is not a problem here."""
     state = LastState(
         cluster=snapshot.cluster,

@@ -1,7 +1,7 @@
 """The base of views that list items in one table, and describe the selected one below it."""
 
 from collections.abc import Mapping
-from typing import ClassVar, Generic, TypeVar
+from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -12,12 +12,11 @@ from console.tui.widgets.panel import Panel, PanelContent
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import TableData
 
-ItemT = TypeVar("ItemT")
 MIN_LIST_HEIGHT = 6
 """Three rows with their headings and frame."""
 
 
-class ListView(View[None], Generic[ItemT]):
+class ListView[ItemT](View[None]):
     """A table of `items`, by the keys of their rows."""
 
     items: Mapping[str, ItemT] = {}

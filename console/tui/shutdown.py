@@ -9,16 +9,14 @@ import threading
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rich.text import Text
 from textual.app import App
 
 from console.system.tasks import TaskOwner
 from console.tui.terminal.app import disconnect_terminal, restore_terminal
-
-if TYPE_CHECKING:
-    from console.change.engine.run import Run
+lazy from console.change.engine.run import Run
 
 GRACE_PERIOD_S = 5.0
 """How long a run may take to end, in addition to the timeout of its longest step."""
@@ -31,7 +29,7 @@ StopCallback = Callable[[str], Awaitable[str]]
 """Ends the running change and runbook; takes the reason, and returns what the change leaves."""
 
 
-async def stop_run(run: "Run", reason: str) -> None:
+async def stop_run(run: Run, reason: str) -> None:
     """Stop a run after its current step is verified or rolled back, within the timeout of its longest step."""
     run.stop(reason)
     with suppress(TimeoutError):
@@ -39,7 +37,7 @@ async def stop_run(run: "Run", reason: str) -> None:
             await run.wait()
 
 
-def _get_stop_timeout_s(run: "Run") -> float:
+def _get_stop_timeout_s(run: Run) -> float:
     return max((step.timeout_s for step in run.plan.steps), default=0.0) + GRACE_PERIOD_S
 
 

@@ -40,7 +40,7 @@ class ThemeLibrary(Immutable):
     errors: tuple[str, ...]
 
     @classmethod
-    def from_folders(cls, folders: Iterable[Path]) -> "ThemeLibrary":
+    def from_folders(cls, folders: Iterable[Path]) -> ThemeLibrary:
         """Read all themes in these folders; of themes with the same name, the first is used."""
         themes: dict[str, Theme] = {}
         errors: list[str] = []
@@ -97,7 +97,7 @@ def read_saved_theme(config_dir: Path, cluster: str) -> str:
     """The saved theme of a cluster; empty if there is none or the file cannot be read."""
     try:
         saved = parse_toml(decode_text(read_limited(config_dir / SAVED_THEMES_FILE, MAX_FILE_BYTES)))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
     return str(saved.get(cluster, ""))
 
@@ -107,7 +107,7 @@ def save_theme(config_dir: Path, cluster: str, name: str) -> Path:
     path = config_dir / SAVED_THEMES_FILE
     try:
         saved = parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES)))
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         saved = {}
     saved[cluster] = name
     lines = [f"{json.dumps(str(key))} = {json.dumps(str(theme))}" for key, theme in sorted(saved.items())]

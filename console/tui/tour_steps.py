@@ -1,15 +1,12 @@
 """The goals of the tour: the four main actions, two faults and a runbook. Each change and fault is reversed again."""
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
 
 from console.cluster.readiness.results import START_CODE
 from console.cluster.snapshot import Admin, Snapshot
 from console.values.immutable import Immutable
-
-if TYPE_CHECKING:
-    from console.change.values.action import ReverseAction
-    from console.change.values.plan import Plan
+lazy from console.change.values.action import ReverseAction
+lazy from console.change.values.plan import Plan
 
 LAST_INSTRUCTION = "The end. Try the other actions and runbooks, or :fail app2"
 ROLLBACK_KEY_ID = "dashboard.wayback"
@@ -33,7 +30,7 @@ class TourStep(Immutable, kw_only=True):
     result: str = ""
     """What that screen shows."""
 
-    def is_reached_by(self, change: "Plan | ReverseAction") -> bool:
+    def is_reached_by(self, change: Plan | ReverseAction) -> bool:
         return self.command.split()[:2] == [change.action, change.target]
 
 

@@ -3,16 +3,14 @@
 from collections import OrderedDict
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec, TypeVar
 
 CACHE_SIZE = 4
 """Results of each function; a plan compares a few snapshots at a time."""
 
-FunctionParams = ParamSpec("FunctionParams")
-ResultT = TypeVar("ResultT")
 
-
-def cache_by_identity(function: Callable[FunctionParams, ResultT]) -> Callable[FunctionParams, ResultT]:
+def cache_by_identity[**FunctionParams, ResultT](
+    function: Callable[FunctionParams, ResultT],
+) -> Callable[FunctionParams, ResultT]:
     """Call the function only once for the same objects; callers share the result, and must not change it."""
     cache: OrderedDict[tuple[int, ...], tuple[ResultT, object]] = OrderedDict()
 

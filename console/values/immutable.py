@@ -4,10 +4,11 @@ The classes are created 40 times as fast: as dataclasses, they took a tenth of t
 Copy them with `msgspec.structs.replace`. Plugins may also use `replace`, `fields` and `asdict` of `dataclasses`.
 """
 
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from dataclasses import Field, field, fields, make_dataclass
 from functools import cache
-from inspect import Parameter, get_annotations, signature
+from inspect import Parameter, signature
 from operator import attrgetter
 from typing import Annotated, Any, ClassVar, TypeVar, dataclass_transform
 
@@ -24,7 +25,7 @@ _ANNOTATED_TYPE = type(Uncompared)
 class _DataclassFields:
     """What the functions of `dataclasses` need."""
 
-    def __get__(self, _: object, kind: "type[Immutable]") -> dict[str, Field[Any]]:
+    def __get__(self, _: object, kind: type[Immutable]) -> dict[str, Field[Any]]:
         return _make_dataclass_fields(kind)
 
 
@@ -37,7 +38,7 @@ class Immutable(msgspec.Struct, frozen=True):
     def __init_subclass__(cls, **options: Any) -> None:
         """Compare only some fields if others are `Uncompared`."""
         super().__init_subclass__(**options)
-        if any(map(_is_uncompared, get_annotations(cls).values())):
+        if any(map(_is_uncompared, get_annotations(cls, format=Format.FORWARDREF).values())):
             cls.__eq__ = _is_equal  # type: ignore[method-assign,assignment]
             cls.__hash__ = _hash  # type: ignore[method-assign,assignment]
 

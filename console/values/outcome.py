@@ -26,7 +26,7 @@ class Outcome(StrEnum):
     CORRUPT = "CORRUPT"
 
     @classmethod
-    def _missing_(cls, value: object) -> "Outcome":
+    def _missing_(cls, value: object) -> Outcome:
         """Keep the word of a newer version: it is shown as it is, and equals none of the above."""
         outcome = str.__new__(cls, value)
         outcome._value_ = str(value)

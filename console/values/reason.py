@@ -62,7 +62,7 @@ class Reason(str):
     def __str__(self) -> Self:
         return self  # so `str(error)` keeps the code
 
-    def add_context(self, context: str) -> "Reason":
+    def add_context(self, context: str) -> Reason:
         """The same reason after `context` and a colon."""
         return Reason(f"{context}: {self.problem}", self.code, fix=self.fix)
 

@@ -42,7 +42,7 @@ def decode_message(message: str | bytes) -> Input | Resize | Ping | None:
     """The message; None if it is invalid."""
     try:
         return _DECODER.decode(message)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -26,7 +26,7 @@ class PseudoTerminal:
         self._master = master
 
     @classmethod
-    async def open(cls, argv: Sequence[str], environ: Mapping[str, str], width: int, height: int) -> "PseudoTerminal":
+    async def open(cls, argv: Sequence[str], environ: Mapping[str, str], width: int, height: int) -> PseudoTerminal:
         """Start a program with the pseudo-terminal as its controlling terminal. Raises OSError."""
         master, slave = os.openpty()
         try:

@@ -27,7 +27,7 @@ class Job(Immutable):
     is_text: bool = False
     """Its output has no lines of a file, and its script has no `exit`. That saves two processes."""
 
-    def as_root(self) -> "Job":
+    def as_root(self) -> Job:
         """Only for a user whom sudo allows everything."""
         return replace(self, needs_root=True)
 

@@ -28,7 +28,7 @@ class Position(Immutable, kw_only=True):
     modified_s: float = 0.0
 
     @classmethod
-    def decode(cls, text: str) -> "Position | None":
+    def decode(cls, text: str) -> Position | None:
         try:
             return msgspec.json.decode(text, type=cls)
         except msgspec.DecodeError:

@@ -76,7 +76,7 @@ class Reading(Immutable):
                 entries += self._restore_prefixes(parsed, others) if has_time and self.request.line_count else parsed
         return entries
 
-    def adapt_zone(self, lines: Sequence[str], written_at: datetime) -> "Reading":
+    def adapt_zone(self, lines: Sequence[str], written_at: datetime) -> Reading:
         """Read times without a zone as UTC if only then the last line fits the time at which its file was written.
 
         PHP and containers often use UTC on a host that does not.

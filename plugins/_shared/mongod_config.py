@@ -56,7 +56,7 @@ def compose_config(text: str) -> yaml.MappingNode | None:
             else re.sub(r"(alias|handle) '.*", r"\1", error.problem)
         )
         raise Refused(f"line {mark.line + 1}: invalid YAML: {cause}") from None
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         line = text.count("\n", 0, text.find("\\U")) + 1
         raise Refused(f"line {line}: invalid YAML: no character has the number after \\U") from None
     except RecursionError:

@@ -58,7 +58,7 @@ def mask_log_line(line: str) -> str:
         record = json.loads(brace + rest)
         attributes = record["attr"]
         masked = mask_attributes(record.get("c"), attributes)
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):  # a line that was cut
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:  # a line that was cut
         return line.partition(ATTRIBUTES_START)[0] + ATTRIBUTES_START + VALUE_MASK
     if masked == attributes and "truncated" not in record:
         return line

@@ -10,6 +10,8 @@ from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.processes import Processes, ProcessListError
 from plugins._shared.host.services import list_units
 
+lazy from . import mongod_config
+
 DEFAULT_CONFIG_PATH = "/etc/mongod.conf"
 DEFAULT_DATA_PATH = "/data/db"
 DEFAULT_PORT = 27017
@@ -41,8 +43,6 @@ def parse_arguments(arguments: Sequence[str]) -> dict[str, str]:
 
 def parse_config(text: str) -> dict[str, str]:
     """Those of `parse_arguments` in a mongod.conf. Raises Refused with line and cause."""
-    from . import mongod_config  # here, to start the console faster
-
     if mongod_config.find_ini_line(text):
         return parse_arguments([_convert_to_argument(*setting) for setting in mongod_config.parse_ini(text)])
     settings = mongod_config.parse_nodes(text)

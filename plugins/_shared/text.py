@@ -43,13 +43,13 @@ def format_response(status: int, headers: Mapping[str, str], body: bytes, limit_
         return "\n".join([*head, body[:limit_bytes].decode("utf-8", "replace"), f"(cut after {limit_bytes} bytes)"])
     try:
         content = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "\n".join([*head, body.decode("utf-8", "replace") or "(the body is empty or was not read)"])
     lines = [*head, format_json(content)]
     if isinstance(content, dict) and content.get("format") == "base64" and isinstance(content.get("content"), str):
         try:
             lines += ["", "decoded content:", format_json(json.loads(base64.b64decode(content["content"])))]
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             lines += ["", "the content cannot be decoded"]
     return "\n".join(lines)
 

@@ -57,7 +57,7 @@ class FlagFile:
             writable_reason="" if is_writable else states[0].problem,
             backends=(BACKEND.name,),
             pools=(BACKEND,),
-            servers=tuple(map(self._make_entry, self._servers.values(), states)),
+            servers=tuple(map(self._make_entry, self._servers.values(), states, strict=True)),
         )
 
     async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:

@@ -35,6 +35,7 @@ from .state_rules import RunningProcess
 from .state_setup import list_setup_steps
 from .traffic import read_balancer_traffic
 from .workers import NO_SHELL_REASON, PROCESS_PATTERN, read_current_worker, read_old_workers
+lazy from .new_host import compare_hosts
 
 CONFIG_POLL_INTERVAL_S = 30.0
 CONFIG_RETRY_INTERVAL_S = 5.0
@@ -186,8 +187,6 @@ class HAProxy(ServerCommands):
         return await read_offered_certificates(reader, self._settings.config, await self._find_process_id(), names)
 
     async def compare_new_balancer(self, new: api.NewBalancer) -> api.Preparation:
-        from .new_host import compare_hosts  # noqa: PLC0415 - to start faster
-
         paths = await self._list_loaded_files() or [self._settings.config]
         return await compare_hosts(self._name, new, self._settings, paths, self._units)
 

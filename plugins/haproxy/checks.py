@@ -193,7 +193,7 @@ def _parse_statuses(kind: str, values: str) -> set[int] | None:
     if kind == "rstatus":
         try:
             return {code for code in ALL_HTTP_STATUSES if re.search(values, str(code))}
-        except (re.error, OverflowError, RecursionError):
+        except re.error, OverflowError, RecursionError:
             return None
     if kind != "status":
         return None

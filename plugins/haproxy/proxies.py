@@ -48,7 +48,7 @@ class ProxyConfig(msgspec.Struct):
     """The kind of health check, such as `httpchk` or `mysql-check`; empty: it only connects."""
     own_check_rules: tuple[CheckRule, ...] = ()
     inherited_check_rules: tuple[CheckRule, ...] = ()
-    healthchecks: Mapping[str, "ProxyConfig"] = {}
+    healthchecks: Mapping[str, ProxyConfig] = {}
     """The `healthcheck` sections of the file."""
     default_backend: str = ""
     use_backend_targets: list[str] = []
@@ -65,7 +65,7 @@ class ProxyConfig(msgspec.Struct):
     reload_limit: str = ""
     """The line `hard-stop-after` of the section `global`."""
 
-    def make_derived_section(self) -> "ProxyConfig":
+    def make_derived_section(self) -> ProxyConfig:
         """A new section that has this one as its defaults."""
         return ProxyConfig(
             has_consistent_hash=self.has_consistent_hash,

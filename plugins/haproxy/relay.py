@@ -150,7 +150,7 @@ class SocketRelay:
         try:
             async with asyncio.timeout(self._deadline_s + ANSWER_MARGIN_S):
                 line = await program.read_line(self._line_limit_bytes)
-        except (ShellError, TimeoutError):
+        except ShellError, TimeoutError:
             program.close()
             raise
         kind, _, value = line.decode(errors="replace").partition(" ")

@@ -170,7 +170,7 @@ class RuntimeApi:
         except TimeoutError:
             reason = api.describe_timeout(self._deadline_s)
             raise (NoAnswerError(reason) if sent else CommandNotSentError(reason)) from None
-        except (CommandNotSentError, NoAnswerError):
+        except CommandNotSentError, NoAnswerError:
             raise
         except Exception as error:  # noqa: BLE001 - a stream over SSH raises errors of its library
             if sent and not isinstance(error, RelayConnectError):
@@ -199,7 +199,7 @@ class RuntimeApi:
         path = self.socket.path
         try:
             return await self._open_file(path)
-        except (api.ShellError, PermissionError):
+        except api.ShellError, PermissionError:
             if await self.socket.find_other(shell, path):
                 if self.socket.is_read_only and self._relay and await self._relay.start():
                     return self._relay

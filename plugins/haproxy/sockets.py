@@ -37,13 +37,13 @@ class Socket(Immutable):
     """Whether other programs can connect to it; not to an abstract or inherited socket."""
 
     @classmethod
-    def parse_all(cls, text: str, options: Sequence[str], files: Files) -> "list[Socket]":
+    def parse_all(cls, text: str, options: Sequence[str], files: Files) -> list[Socket]:
         """Every address of a line."""
         is_admin = [value for word, value in pairwise(options) if word == "level"][-1:] == ["admin"]
         return [cls._parse(part, files, is_admin=is_admin) for part in text.split(",") if part]
 
     @classmethod
-    def _parse(cls, text: str, files: Files, *, is_admin: bool) -> "Socket":
+    def _parse(cls, text: str, files: Files, *, is_admin: bool) -> Socket:
         # The values of variables are set in the environment of HAProxy's service.
         usable = not text.startswith(UNUSABLE_SOCKET_PREFIXES)
         address = text if usable and not VARIABLE_PATTERN.search(text) else DEFAULT_SOCKET

@@ -50,7 +50,7 @@ class ConnectFailureDiagnoser:
             try:
                 async with asyncio.timeout(self._deadline_s):
                     result = await self._read_host(CommandRunner(self._shell, self._deadline_s), failure)
-            except (ReadError, TimeoutError):
+            except ReadError, TimeoutError:
                 result = failure
             self._cached = str(failure), time.monotonic(), result
         return self._cached[2]

@@ -23,7 +23,7 @@ class WarningPolicy(api.Immutable, kw_only=True):
     """Where that is set, or why it is unknown."""
 
     @classmethod
-    def from_failed_read(cls, problem: str) -> "WarningPolicy":
+    def from_failed_read(cls, problem: str) -> WarningPolicy:
         return cls(is_fatal=None, reason=f"`zero-warning` may be set ({problem})")
 
 

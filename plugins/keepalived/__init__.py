@@ -19,6 +19,7 @@ from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
 from .configuration_check import list_test_commands, verify_configuration
 from .data_file import FORMER_LINE_PATTERN, NON_SECRET_LINE_PATTERN, parse_addresses, parse_routers
 from .log_watch import LogWatch
+lazy from .new_host import compare_hosts
 
 CACHE_TTL_S = 60.0
 FAULT_STATE_CACHE_TTL_S = 10.0
@@ -129,8 +130,6 @@ class Keepalived:
         return self._commands.format_command(self._change_argvs[verb])
 
     async def compare_new_balancer(self, new: api.NewBalancer) -> api.Preparation:
-        from .new_host import compare_hosts  # noqa: PLC0415 - to start faster
-
         return await compare_hosts(self._commands.node, new, self._settings.unit, sudo=self._settings.sudo)
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:

@@ -70,7 +70,7 @@ class _Host:
     def priorities(self) -> list[int]:
         return [priority or DEFAULT_PRIORITY for priority in self.config.priorities]
 
-    def sends_to(self, other: "_Host") -> bool:
+    def sends_to(self, other: _Host) -> bool:
         return not self.config.peers or not other.ips.isdisjoint(self.config.peers)
 
 

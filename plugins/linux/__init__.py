@@ -17,6 +17,7 @@ from plugins.linux.clues import read_host_clues
 from plugins.linux.data_disk import DataDiskMeter
 from plugins.linux.installation import LinuxInstallation
 from plugins.linux.reboot import LinuxBoot
+lazy from plugins.linux.database_access.reader import read_access
 
 from .metrics import HOST_METRICS_COMMAND, CpuTime, HostMetrics, RootDisk
 
@@ -91,8 +92,6 @@ class Linux:
     async def read_database_access(
         self, node: str, is_running_by_address: Mapping[str, bool], node_plugins: Sequence[object]
     ) -> api.DatabaseAccess:
-        from plugins.linux.database_access.reader import read_access  # noqa: PLC0415 - no start needs it
-
         shells = self._context.shells
         if shells is None or node not in self._context.hosts:
             raise api.ShellError(f"{node} has no shell: set `ssh` of the node")

@@ -23,7 +23,7 @@ class CpuTime(api.Immutable):
     used_s: float
     uptime_s: float
 
-    def includes_cpu_time_of(self, other: "CpuTime") -> bool:
+    def includes_cpu_time_of(self, other: CpuTime) -> bool:
         """Whether the CPU time of another node is a part of this one."""
         return self.boot_id == other.boot_id and self.cgroup in ("", other.cgroup)
 

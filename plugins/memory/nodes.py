@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console import api
+lazy from plugins._logs.reader import LogReader
 
 from .election import VIRTUAL_ADDRESS
 from .member_files import GIB
@@ -235,8 +236,6 @@ class MemoryHostFacts(MemoryPort):
         excerpt = self._read_own_log(request)
         if not request.line_count or excerpt.problem:
             return [excerpt]
-        from plugins._logs.reader import LogReader  # noqa: PLC0415 - to start faster
-
         services = await LogReader(api.Context(name=self.name)).read_logs(request)
         return [excerpt, *services] if excerpt.entries else services
 

@@ -5,7 +5,7 @@ import logging
 import ssl
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
@@ -26,7 +26,6 @@ After a refused login, PyMongo sends no command before the next answer, so the i
 """
 POLLING_OPTIONS = {"heartbeatFrequencyMS": 60_000, "serverMonitoringMode": "poll"}
 """For all other clients: they notice a change with their next command."""
-ResultT = TypeVar("ResultT")
 
 
 async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
@@ -77,7 +76,7 @@ class Login(Immutable, kw_only=True):
     auth_databases: list[str] | None = None
     """Where the user may be, if the URI leaves that open. The first is used; `detect_auth_database` removes others."""
 
-    def with_fallback_auth_database(self, database: str, options: ClientOptions) -> "Login":
+    def with_fallback_auth_database(self, database: str, options: ClientOptions) -> Login:
         """The login whose user may be in the database of the URI's path, if it is not in `admin`."""
         merged = self.apply_to_options(options)
         uses_scram = self.password and merged.get("authmechanism", "SCRAM").startswith("SCRAM")
@@ -90,7 +89,7 @@ class Login(Immutable, kw_only=True):
         with suppress(*DRIVER_ERRORS):
             await self.try_auth_databases(lambda login: make_read_client(address, options, login, timeout_s))
 
-    async def try_auth_databases(self, connect: Callable[["Login"], Client]) -> None:
+    async def try_auth_databases(self, connect: Callable[[Login], Client]) -> None:
         """Keep the first of several possible databases that accepts this login. Raises one of DRIVER_ERRORS."""
         if not self.auth_databases or len(self.auth_databases) == 1:
             return

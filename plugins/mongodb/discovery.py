@@ -106,5 +106,5 @@ def _list_members(hello: Document, uri_host: str, can_resolve: Callable[[str], b
 def _can_resolve(host: str) -> bool:
     try:
         return bool(socket.getaddrinfo(host, None))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False

@@ -4,7 +4,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from datetime import datetime
-from typing import Any, TypeVar
+from typing import Any
 
 import pymongo
 from bson.codec_options import CodecOptions
@@ -42,7 +42,6 @@ PAUSE_AFTER_REFUSAL_S = 60.0
 
 ClientGetter = Callable[[str], Awaitable[KeptClient]]
 Document = dict[str, Any]
-ResultT = TypeVar("ResultT")
 
 NO_OWNER_EXPR = {"$eq": [{"$ifNull": ["$owner", None]}, None]}
 HOLDER_EXPR = {name: f"${name}" for name in HOLDER_FIELDS}
@@ -198,7 +197,7 @@ class MongoLease:
             if self._reader:
                 await self._reader.close()
 
-    async def _read_documents(self, read: Callable[[Collection], Awaitable[ResultT]]) -> ResultT:
+    async def _read_documents[ResultT](self, read: Callable[[Collection], Awaitable[ResultT]]) -> ResultT:
         try:
             async with self._open_collection("lease", is_read=True) as leases:
                 return await read(leases)

@@ -53,7 +53,7 @@ def parse_log_line(text: str) -> LogRecord | None:
     try:
         line = msgspec.json.decode(text[start:].encode(errors="replace"), type=_Line)
         at = line.t.at.astimezone(UTC)
-    except (msgspec.MsgspecError, ValueError, OverflowError, RecursionError):
+    except msgspec.MsgspecError, ValueError, OverflowError, RecursionError:
         return None
     details = "  ".join(_format_details(line.attr))
     component = "" if line.c == "-" else line.c

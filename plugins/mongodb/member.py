@@ -31,7 +31,7 @@ from console.api import (
 )
 from console.internal_api import TUNNEL_FAILURES
 
-from .client import Client, ClientOptions, Login, ResultT, get_ping_ms, wait_for_event
+from .client import Client, ClientOptions, Login, get_ping_ms, wait_for_event
 from .configuration import Document
 from .documents import (
     PRIMARY_STATE,
@@ -298,7 +298,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
                 raise ConnectionFailure("the connections to the replica set are closed")
             yield self._choose_client(self._hello or {})
 
-    async def query(self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
+    async def query[ResultT](self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
         """Like `use_client`, but a caller that gives up does not close the connection. Raises what `read` raises."""
 
         async def read_in_turn() -> ResultT:
@@ -307,7 +307,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
         return await self._calls.run_shielded(read_in_turn())
 
-    async def query_when_idle(self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
+    async def query_when_idle[ResultT](self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
         """Like `query`, for long series that no plan needs: between the commands of a read, they double its time."""
         await wait_until(lambda: not self._refresh_count, MAX_TURN_WAIT_S)
         return await self.query(read)

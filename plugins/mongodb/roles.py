@@ -126,7 +126,7 @@ class User(Immutable):
     has_password: bool = True
 
     @classmethod
-    def from_login(cls, login: Login | None, options: ClientOptions, default: str) -> "User":
+    def from_login(cls, login: Login | None, options: ClientOptions, default: str) -> User:
         """The user of a login in the cluster file; `default` if there is none."""
         if login is None or not login.is_configured(options):
             return cls(default, str(options.get("authsource", "admin")))

@@ -25,6 +25,7 @@ from .member_reader import read_version
 from .release import infer_release
 from .tunnel import detect_member_tunnel_failure
 from .uri import DEFAULT_PORT, format_address
+lazy from .maintenance.stored_databases import list_stored_databases
 
 CONNECT_TIMEOUT_S = 2
 CONNECT_TEST_TIMEOUT_S = 3.0
@@ -120,8 +121,6 @@ class SpareMemberReader:
         return replace(spare, databases=known.databases, databases_problem=known.databases_problem)
 
     async def _read_databases(self, spare: api.SpareMember) -> api.SpareMember:
-        from .maintenance.stored_databases import list_stored_databases  # noqa: PLC0415 - its library is large
-
         data_path = next(node.data_path for node in self._layout.nodes if node.name == spare.name)
         try:
             host = MemberHost(spare.name, self._context)

@@ -2,14 +2,14 @@
 
 from pathlib import Path
 
+lazy from cryptography import x509
+lazy from cryptography.x509.oid import NameOID
+
 
 def read_subject(certificate_file: str) -> str:
     """The subject of a certificate as MongoDB writes it; empty without a certificate."""
     if not certificate_file:
         return ""
-
-    from cryptography import x509
-    from cryptography.x509.oid import NameOID
 
     names = {NameOID.EMAIL_ADDRESS: "emailAddress", NameOID.SERIAL_NUMBER: "serialNumber"}
     return x509.load_pem_x509_certificate(Path(certificate_file).read_bytes()).subject.rfc4514_string(names)

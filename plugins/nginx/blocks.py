@@ -13,19 +13,19 @@ class Block(msgspec.Struct):
     """A block of the configuration, such as `server` or `location`."""
 
     name: str = ""
-    parent: "Block | None" = None
+    parent: Block | None = None
     argument: str = ""
     """Its last word, such as the path of a location."""
     directives: list[list[str]] = []
 
-    def walk_outwards(self) -> Iterator["Block"]:
+    def walk_outwards(self) -> Iterator[Block]:
         block: Block | None = self
         while block:
             yield block
             block = block.parent
 
     @property
-    def server(self) -> "Block":
+    def server(self) -> Block:
         """The `server` block around it."""
         return next((block for block in self.walk_outwards() if block.name == "server"), self)
 

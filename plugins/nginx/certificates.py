@@ -110,7 +110,7 @@ def _select_server(servers: Sequence[Block], name: str) -> Block | None:
 def _matches(pattern: str, name: str) -> bool:
     try:
         return re.search(re.sub(r"\(\?<(?=\w)", "(?P<", pattern), name, re.IGNORECASE) is not None
-    except (re.error, OverflowError, RecursionError):
+    except re.error, OverflowError, RecursionError:
         raise api.Refused(f"only nginx can evaluate the `server_name` ~{api.clean(pattern)}") from None
 
 

@@ -3,7 +3,6 @@
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
-from typing import TypeVar
 
 from console.api import Backend, Bypass, Health, Layout, NodeLine, PoolMember, node_at
 
@@ -19,10 +18,9 @@ BACKEND_NOTES = (
     "nginx reports no sessions, requests or errors per server: only the health check and the response time are shown.",
 )
 STICKY_ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
-ServerT = TypeVar("ServerT")
 
 
-def assign_server_names(nodes: tuple[NodeLine, ...], by_address: Mapping[str, ServerT]) -> dict[str, ServerT]:
+def assign_server_names[ServerT](nodes: tuple[NodeLine, ...], by_address: Mapping[str, ServerT]) -> dict[str, ServerT]:
     """The servers of one upstream by name; the name is the address unless exactly one node matches."""
     layout = Layout(cluster="", nodes=nodes)
     names = {address: node.name if (node := node_at(layout, address, "app")) else address for address in by_address}

@@ -113,7 +113,7 @@ class Guest:
         try:
             log = await self._read_data((*self._node, "tasks", upid, "log"), list, limit=MAX_LOG_LINES)
             lines = [str(line["t"]).removeprefix("WARN: ") for line in log if str(line["t"]).startswith("WARN: ")]
-        except (ReadError, KeyError, TypeError):
+        except ReadError, KeyError, TypeError:
             lines = []
         return clean("; ".join(lines) or f"{result} (see the log of task {upid})")
 

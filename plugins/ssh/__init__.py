@@ -4,7 +4,6 @@ import asyncio
 from asyncio import StreamReader, StreamWriter
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -13,10 +12,9 @@ from console.api import Completed, Context, HostCommand, HostKey, Machine, Route
 from .machine import read_machine
 from .stamps import HOST_STAMP_COMMAND
 from .tunnel import SSHTunnel
-
-if TYPE_CHECKING:
-    from .hosts import HostConnections
-    from .program import SSHProgram
+lazy from .hosts import HostConnections
+lazy from .program import SSHProgram
+lazy from .target import ConnectionSettings
 
 DEFAULT_CONFIG_PATH = "~/.ssh/config"
 
@@ -114,7 +112,7 @@ class SSH:
         if self._loaded is not None:
             await self._loaded.close()
 
-    async def _get_hosts(self) -> "HostConnections":
+    async def _get_hosts(self) -> HostConnections:
         """Import asyncssh when a host is first used, in a thread: it takes longer than most commands."""
         if self._loaded is None:
             hosts = await asyncio.to_thread(self._load)
@@ -123,10 +121,7 @@ class SSH:
             raise ShellError("the SSH connections are closed")
         return self._loaded
 
-    def _load(self) -> "HostConnections":
-        from .hosts import HostConnections
-        from .target import ConnectionSettings
-
+    def _load(self) -> HostConnections:
         settings = self._settings
         return HostConnections(
             ConnectionSettings(
@@ -146,7 +141,7 @@ class SSH:
 class _Shell:
     """The shell of one host."""
 
-    def __init__(self, host: str, get_hosts: "Callable[[], Awaitable[HostConnections]]") -> None:
+    def __init__(self, host: str, get_hosts: Callable[[], Awaitable[HostConnections]]) -> None:
         self._host = host
         self._get_hosts = get_hosts
 
@@ -163,7 +158,7 @@ class _Shell:
     async def follow(self, command: HostCommand, take_line: Callable[[str], None]) -> None:
         await (await self._get_hosts()).get_reader(self._host).follow(command, take_line)
 
-    async def start(self, command: HostCommand) -> "SSHProgram":
+    async def start(self, command: HostCommand) -> SSHProgram:
         hosts = await self._get_hosts()
         argv, setup = await hosts.sudo.prepare(self._host, command)
         program = await hosts.get_host_connection(self._host).start(argv)

@@ -43,12 +43,13 @@ def read_config(
             options = asyncssh.SSHClientConnectionOptions(
                 host=host, config=files, client_keys=None, final=True, **overrides
             )
-    return Configuration(host, {keyword: values for keyword, values in _list_options(options, address) if values})
+    settings = _list_options(options, address or host)
+    return Configuration(host, {keyword: values for keyword, values in settings if values})
 
 
 def _list_options(options: asyncssh.SSHClientConnectionOptions, address: str) -> Iterator[tuple[str, tuple[str, ...]]]:
     config = options.config
-    yield "hostname", (str(config.get("Hostname", address or options.orig_host)),)
+    yield "hostname", (str(config.get("Hostname", address)),)
     yield "port", (str(options.port),)
     yield "user", (options.username,)
     yield "connecttimeout", (str(config.get("ConnectTimeout", 0)),)

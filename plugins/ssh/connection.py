@@ -37,7 +37,7 @@ class HostConnection:
         self,
         spec: str,
         settings: ConnectionSettings,
-        get_host: Callable[[str], "HostConnection"],
+        get_host: Callable[[str], HostConnection],
         proxy_logins: asyncio.Semaphore,
     ) -> None:
         self.spec = spec
@@ -105,12 +105,12 @@ class HostConnection:
 
     async def _open_session(
         self, argv: Sequence[str], program: str, timeout_s: float
-    ) -> tuple["asyncssh.SSHClientProcess[bytes]", float]:
+    ) -> tuple[asyncssh.SSHClientProcess[bytes], float]:
         """The process, and when it was sent. Release its session at its end. Raises ShellError."""
         await self.get_connection()
         command = format_command(argv, await self._read_login_shell() if depends_on_login_shell(argv) else "")
 
-        async def start() -> tuple["asyncssh.SSHClientProcess[bytes]", float]:
+        async def start() -> tuple[asyncssh.SSHClientProcess[bytes], float]:
             connection = await self.get_connection()
             process: asyncssh.SSHClientProcess[bytes]
             sent_s = time.monotonic()
@@ -237,7 +237,7 @@ def add_time_limit(argv: Sequence[str], timeout_s: float) -> list[str]:
 
 
 async def _communicate(
-    process: "asyncssh.SSHClientProcess[bytes]", stdin: bytes, markers: Markers
+    process: asyncssh.SSHClientProcess[bytes], stdin: bytes, markers: Markers
 ) -> tuple[Completed, bool]:
     """The result, and whether it had a marker. Raises the errors of asyncssh, and OSError without an exit status."""
     streams = MarkedStream(process.stdout, markers), MarkedStream(process.stderr, markers)

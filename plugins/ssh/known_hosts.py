@@ -38,7 +38,7 @@ class KnownKeys(Immutable, kw_only=True):
     node_name: str = ""
     """The name that `ssh` would use, if the connection goes to the node's address instead."""
 
-    def with_node_keys(self, node_name: str, by_name: "KnownKeys") -> "KnownKeys":
+    def with_node_keys(self, node_name: str, by_name: KnownKeys) -> KnownKeys:
         """These keys of an address, and those that `ssh NODE` accepts."""
         return KnownKeys(
             host_name=by_name.host_name if by_name.keys and not self.keys else self.host_name,

@@ -13,7 +13,7 @@ class SSHProgram:
     """A `RunningProgram`; it holds one session of the connection until it is closed."""
 
     def __init__(
-        self, process: "asyncssh.SSHClientProcess[bytes]", markers: Markers, release_session: Callable[[], None]
+        self, process: asyncssh.SSHClientProcess[bytes], markers: Markers, release_session: Callable[[], None]
     ) -> None:
         self._process = process
         self._stdout = MarkedStream(process.stdout, markers)
@@ -29,7 +29,7 @@ class SSHProgram:
     def write(self, data: bytes) -> None:
         try:
             self._process.stdin.write(data)
-        except (asyncssh.Error, OSError):
+        except asyncssh.Error, OSError:
             raise ShellError("the SSH session has ended") from None
 
     async def read_line(self, limit_bytes: int) -> bytes:
@@ -42,7 +42,7 @@ class SSHProgram:
                     result = Completed(status=self._process.returncode or 0, stdout="", stderr=stderr)
                     raise ShellError(describe_failure(result))
                 self._buffer += chunk
-        except (asyncssh.Error, OSError):
+        except asyncssh.Error, OSError:
             raise ShellError("the SSH session has ended") from None
         line = bytes(self._buffer[: self._buffer.index(b"\n")])
         del self._buffer[: len(line) + 1]

@@ -4,13 +4,11 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import TypeVar
 
 from console.api import Reason
 
 from .library import asyncssh
 
-SessionT = TypeVar("SessionT")
 MAX_SESSIONS = 8
 """sshd allows 10 for each connection by default."""
 FIRST_RETRY_DELAY_S = 0.05
@@ -43,7 +41,7 @@ class SessionQueue:
         self._turn = asyncio.Lock()
         self._ended = asyncio.Event()
 
-    async def open(self, start: Callable[[], Awaitable[SessionT]], timeout_s: float) -> SessionT:
+    async def open[SessionT](self, start: Callable[[], Awaitable[SessionT]], timeout_s: float) -> SessionT:
         """Call `release` at its end. Raises NoFreeSessionError, or what `start` raises.
 
         Only the waits have a time limit: a start that is cancelled may have run its command.
@@ -102,7 +100,7 @@ class SessionQueue:
         self._ended.clear()
         return has_ended
 
-    async def _try(self, start: Callable[[], Awaitable[SessionT]]) -> SessionT | None:
+    async def _try[SessionT](self, start: Callable[[], Awaitable[SessionT]]) -> SessionT | None:
         if self._open_count >= MAX_SESSIONS:
             return None
         session = None

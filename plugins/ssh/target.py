@@ -49,7 +49,7 @@ class JumpHost(Immutable):
     port: int | None = None
 
     @classmethod
-    def parse(cls, text: str) -> "JumpHost":
+    def parse(cls, text: str) -> JumpHost:
         """Parse one host of a jump list. Raises ShellError for an invalid port."""
         user, _, address = text.strip().removeprefix(SSH_SCHEME).rstrip("/").rpartition("@")
         host, colon, port = address.rpartition(":")

@@ -6,14 +6,12 @@ import time
 from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 from contextlib import asynccontextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING
 
 from console.api import Context, NodeLine, ShellError, TunnelError, split
 from console.internal_api import RefusedForwarding, is_loopback
 
-if TYPE_CHECKING:
-    from .gateway import Gateway
-    from .hosts import HostConnections
+lazy from .gateway import Gateway
+lazy from .hosts import HostConnections
 
 MAX_FALLBACK_GATEWAYS = 3
 """How many nodes are tried for an address that belongs to no node."""
@@ -35,7 +33,7 @@ class SSHTunnel:
         context: Context,
         host: str,
         direct_hosts: Collection[str],
-        get_hosts: "Callable[[], Awaitable[HostConnections]]",
+        get_hosts: Callable[[], Awaitable[HostConnections]],
         *,
         only_nodes: bool = False,
     ) -> None:
@@ -68,7 +66,7 @@ class SSHTunnel:
             return await _connect_directly(host, port)
         try:
             return await gateway.open_socket(host, port)
-        except (ConnectionRefusedError, socket.gaierror):
+        except ConnectionRefusedError, socket.gaierror:
             # A host may not know its own name, or have it at 127.0.1.1, where the service does not listen.
             if address := await _resolve_here(host):
                 with suppress(OSError):
@@ -89,7 +87,7 @@ class SSHTunnel:
                 refusals += [RefusedForwarding(gateway.name, user, name, port) for name in names]
         return refusals
 
-    async def _choose_gateway(self, host: str, port: int) -> "Gateway | None":
+    async def _choose_gateway(self, host: str, port: int) -> Gateway | None:
         """The last one while it works, else the first that does; None for a direct connection."""
         address = _normalize(host), port
         if not (names := self._list_hosts(*address)):
@@ -107,7 +105,7 @@ class SSHTunnel:
             self._gateways[address] = chosen
         return chosen
 
-    async def _find_detour(self, own: "Gateway", others: "list[Gateway]", address: tuple[str, int]) -> "Gateway | None":
+    async def _find_detour(self, own: Gateway, others: list[Gateway], address: tuple[str, int]) -> Gateway | None:
         if time.monotonic() < self._next_detour_s.get(address, 0.0):
             return None
         if (other := await _find_working([own, *sorted(others, key=_has_problem)])) is own:
@@ -139,11 +137,11 @@ class SSHTunnel:
         return self._shared_hosts or [host]
 
 
-def _has_problem(gateway: "Gateway") -> bool:
+def _has_problem(gateway: Gateway) -> bool:
     return bool(gateway.problem)
 
 
-async def _find_working(gateways: "list[Gateway]") -> "Gateway":
+async def _find_working(gateways: list[Gateway]) -> Gateway:
     """The last one is not tested: its caller gets its error."""
     for gateway in gateways[:-1]:
         with suppress(TunnelError):

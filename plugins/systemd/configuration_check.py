@@ -4,7 +4,6 @@ import re
 import shlex
 from functools import partial
 from posixpath import basename, join
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -17,13 +16,12 @@ from plugins._shared.host.output import describe_failure
 from plugins._shared.host.program_tests import TestableProgram, find_program
 from plugins._shared.host.programs import APACHE, NGINX
 from plugins._shared.host.side_effects import WRITING_PROGRAMS, describe_side_effect
+lazy from plugins._web_servers import apache, nginx
+lazy from plugins._web_servers.apache import ApacheCertificates
+lazy from plugins._web_servers.nginx import NginxCertificates
 
 from .loaded_files import find_changeable_path, has_newer_files, list_loaded_files, may_contain, read_matching_lines
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
-
-if TYPE_CHECKING:
-    from plugins._web_servers.apache import ApacheCertificates
-    from plugins._web_servers.nginx import NginxCertificates
 
 PATH_VARIABLES = ("APACHE_CONFDIR", "APACHE_ENVVARS", "HTTPD_INSTANCE", "PHPRC", "PHP_INI_SCAN_DIR")
 """They select files. Other values may be secret, so they are never part of a command or a rule."""
@@ -97,10 +95,8 @@ class UnitConfigurationTest:
         self._files = self._files or await list_loaded_files(self._commands, files, folder)
         return self._files
 
-    async def find_certificates(self) -> "ApacheCertificates | NginxCertificates | None":
+    async def find_certificates(self) -> ApacheCertificates | NginxCertificates | None:
         """None if the program is no web server. Raises Refused."""
-        from plugins._web_servers import apache, nginx  # noqa: PLC0415 - to start faster
-
         if self._program.program is NGINX:
             texts = await read_matching_lines(self._commands, await self.list_files(), nginx.LINE_PATTERN)
             return nginx.NginxCertificates(texts)

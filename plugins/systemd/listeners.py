@@ -39,7 +39,7 @@ class Listener(api.Immutable):
     ip: str
     port: str
 
-    def overlaps(self, other: "Listener") -> bool:
+    def overlaps(self, other: Listener) -> bool:
         return self.port == other.port and (self.ip == other.ip or self.ip in ANY_ADDRESS or other.ip in ANY_ADDRESS)
 
 

@@ -71,7 +71,7 @@ class AutomaticRestartReader:
                 uptime_s = await self._commands.read_fact(Uptime())
                 booted_at = datetime.now(UTC) - timedelta(seconds=uptime_s)
                 exited_at, started_at = (booted_at + timedelta(microseconds=us) for us in (exited_us, started_us))
-            except (ReadError, ValueError, OverflowError):
+            except ReadError, ValueError, OverflowError:
                 return None
             if started_us > (uptime_s + 1) * 1e6:  # a container that shows an uptime of its own
                 return None

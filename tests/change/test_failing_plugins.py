@@ -104,7 +104,7 @@ class Caution(NamedTuple):
     grade: int = 0
     name_to_type: int = 0
 
-    def is_less_than(self, other: "Caution") -> bool:
+    def is_less_than(self, other: Caution) -> bool:
         return not self.is_refused and any(own < before for own, before in zip(self, other, strict=True))
 
 

@@ -26,7 +26,7 @@ _numbers = itertools.count()
 class ScriptedCounter:
     """A server without a flag gets ten requests a second."""
 
-    def __init__(self, flags: "ScriptedFlags", server: str) -> None:
+    def __init__(self, flags: ScriptedFlags, server: str) -> None:
         self._flags = flags
         self._server = server
         self._began_s = time.monotonic()

@@ -48,9 +48,10 @@ class Typist:
     """A pseudo-terminal with plain mode in it."""
 
     def __init__(self, argv: list[str], env: dict[str, str]) -> None:
-        self.pid, self.master = pty.fork()
-        if self.pid == 0:
-            os.execve(argv[0], argv, env)
+        self.master, slave = pty.openpty()
+        streams = [(os.POSIX_SPAWN_DUP2, slave, number) for number in range(3)]
+        self.pid = os.posix_spawnp("setsid", ["setsid", "--ctty", *argv], env, file_actions=streams)
+        os.close(slave)
         self.seen = ""
 
     def read_until(self, words: str) -> str:

@@ -39,7 +39,7 @@ backend passwork
 class SimulatedHost:
     """A shell whose user has sudo without a password."""
 
-    site: "SimulatedSite"
+    site: SimulatedSite
     name: str
     ip: str
     programs: Sequence[str]
@@ -81,7 +81,7 @@ class SimulatedShells:
     """In place of the plugin `ssh`."""
 
     Settings = SimpleNamespace
-    site: "SimulatedSite"
+    site: SimulatedSite
 
     def __init__(self, settings: object, context: api.Context) -> None:
         self._addresses = {**context.nodes, **self.site.aliases}
@@ -107,7 +107,7 @@ class SimulatedShells:
 class SimulatedReplicaSet(ReplicaSetSurvey):
     """Its only user is `admin`."""
 
-    site: "SimulatedSite"
+    site: SimulatedSite
 
     async def ask_members(self, replica_set: api.WrittenSet, tunnel: object) -> api.WrittenSet:
         members = self.parse(",".join(self.site.members)).members

@@ -6,10 +6,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import keyring
 import pytest
 
 from console.config.clusterfile import ClusterFile
-from console.connections import missing_secrets
 from console.connections.missing_secrets import MissingSecret, find_missing_secrets
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from tests.cli.conftest import Typist, environment, watchkeeper
@@ -74,7 +74,6 @@ def test_only_a_free_place_of_this_user_is_offered(tmp_path: Path, monkeypatch: 
 
 
 def test_a_secret_of_the_keyring_is_stored_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    keyring = missing_secrets.load_keyring()
     entries: dict[tuple[str, str], str] = {}
     monkeypatch.setattr(keyring, "get_password", lambda service, user: entries.get((service, user)))
     monkeypatch.setattr(keyring, "set_password", lambda service, user, value: entries.update({(service, user): value}))

@@ -186,6 +186,14 @@ def test_sigterm_ends_the_prompt_with_the_exit_code_of_the_signal(typing: Typing
 
 
 @pytest.mark.real_time
+def test_tab_completes_a_command(typing: Typing) -> None:
+    operator = typing("tab")
+    operator.read_until("tab> ")
+    operator.type("whoa\t")
+    assert "whoami" in operator.read_until("changes are allowed")
+
+
+@pytest.mark.real_time
 def test_an_unsuitable_terminal_gets_a_hint_at_plain_mode(typing: Typing, tmp_path: Path) -> None:
     argv = [word for word in command(tmp_path, "dumb") if word != "--plain"]
     operator = Typist(argv, environment(tmp_path))

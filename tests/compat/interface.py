@@ -94,7 +94,7 @@ def imported(name: str) -> Described:
     module, _, attribute = name.partition(":")
     try:
         value = getattr(importlib.import_module(module), attribute)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return {}
     if inspect.isfunction(value):
         return {"importable": True, "call": call(value)}
@@ -140,7 +140,7 @@ def plugin_settings() -> Iterator[tuple[str, Described]]:
         for port in PORT_NAMES:
             try:
                 settings = plugins.load(name, port).Settings
-            except (PluginError, AttributeError):
+            except PluginError, AttributeError:
                 continue
             yield (
                 f"{name}/{port}",

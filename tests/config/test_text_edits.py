@@ -56,6 +56,11 @@ list = [ 1
 [other]
 [nodes.size]
 a = ""
+lines = {
+  # 6, as TOML 1.1 allows
+  a = "\e", # one
+  b = { c = 07:32, },
+}
 [[nodes.logs]]
 [[nodes.logs]]
 a = 1

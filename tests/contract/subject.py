@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
 import pytest
 
@@ -11,14 +11,13 @@ from console.contract.behaviour import Behaviour, BehaviourOutcome, BehaviourRes
 from console.ports.protocols.declaration import CAPABILITIES
 from tests.compat.conftest import RELEASES, read_released
 
-Subject = TypeVar("Subject")
 RELEASED_NAMES = {name for release in RELEASES for name in read_released(release, "interface")["plugin API"]}
 StandsFor = Literal["real", "replayed", "memory"]
 """The real program, documented answers, or neither."""
 
 
 @dataclass(frozen=True, slots=True)
-class Held(Generic[Subject]):
+class Held[Subject]:
     """One column of the table."""
 
     plugin: str

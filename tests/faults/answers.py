@@ -19,7 +19,7 @@ class Host:
     def __init__(self, printed: Mapping[str, str]) -> None:
         self._printed = printed
 
-    def on(self, host: str) -> "Host":
+    def on(self, host: str) -> Host:
         return self
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:

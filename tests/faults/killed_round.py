@@ -2,7 +2,6 @@
 
 import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from console.change.engine.run import Confirmation
 from console.change.journal import Record
@@ -10,9 +9,7 @@ from console.session import Session
 from console.values.outcome import Outcome
 from tests.faults.killed_actions import Asked, Case
 from tests.faults.state import State
-
-if TYPE_CHECKING:
-    from tests.faults.kill import KillTest
+lazy from tests.faults.kill import KillTest
 
 TRIES = 10
 BEFORE_FIRST_WORD = 0.25
@@ -39,7 +36,7 @@ class Measured:
 class Round:
     """One kill and its result."""
 
-    def __init__(self, test: "KillTest", number: int, case: Case, asked: Asked, words: str | None) -> None:
+    def __init__(self, test: KillTest, number: int, case: Case, asked: Asked, words: str | None) -> None:
         self.test = test
         self.name = f"round {number} (seed {test.seed}): {case.action} {asked[0]} {dict(asked[1])}"
         self.case = case

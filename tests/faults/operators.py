@@ -140,7 +140,7 @@ async def _work(operator: Operator, file: ClusterFile) -> None:
         await asyncio.sleep(1)
 
 
-async def _report(tally: "collections.Counter[str]", judge: Judge) -> None:
+async def _report(tally: collections.Counter[str], judge: Judge) -> None:
     """Print the progress, the unsafe states so far, and what is refused most."""
     while True:
         await asyncio.sleep(REPORT_S)
@@ -149,7 +149,7 @@ async def _report(tally: "collections.Counter[str]", judge: Judge) -> None:
         print("\n".join((f"{done}; {most}", *judge.unsafe)), file=sys.stderr, flush=True)
 
 
-async def _ended(*tasks: "asyncio.Task[None]") -> None:
+async def _ended(*tasks: asyncio.Task[None]) -> None:
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)

@@ -58,7 +58,7 @@ class Operator:
     """Runs random actions; the tally is shared by all operators."""
 
     def __init__(
-        self, cluster_file: Path, state_dir: Path, judge: Judge, tally: "collections.Counter[str]", seed: str
+        self, cluster_file: Path, state_dir: Path, judge: Judge, tally: collections.Counter[str], seed: str
     ) -> None:
         self.state_dir = state_dir
         self.tally = tally

@@ -18,7 +18,7 @@ class State:
     step_downs: int
     """How often a member was asked to step down, by the members' own logs: a busy machine elects by itself too."""
 
-    def changes(self, after: "State") -> list[str]:
+    def changes(self, after: State) -> list[str]:
         """The differences from another state."""
         return [what for what in {**self.things, **after.things} if self.things.get(what) != after.things.get(what)]
 

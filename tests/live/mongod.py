@@ -23,7 +23,7 @@ class Mongod:
     address: str
     port: int
 
-    def client(self) -> "pymongo.MongoClient[dict[str, object]]":
+    def client(self) -> pymongo.MongoClient[dict[str, object]]:
         """A client without a login; MongoDB's localhost exception allows it the first steps."""
         return pymongo.MongoClient(self.address, self.port, directConnection=True, serverSelectionTimeoutMS=2000)
 

@@ -9,11 +9,9 @@ import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
-
-Server = TypeVar("Server")
 
 ON_LAB = pytest.mark.xdist_group("lab")
 """For a test that gets the fixture `lab` only while it runs."""
@@ -26,7 +24,7 @@ _servers: dict[object, Any] = {}
 _server_stack = ExitStack()
 
 
-def share_in_group(start: Callable[[], AbstractContextManager[Server]]) -> Server:
+def share_in_group[Server](start: Callable[[], AbstractContextManager[Server]]) -> Server:
     """Return the server that this function starts; it runs until the last test of the current group has ended."""
     if start not in _servers:
         _servers[start] = _server_stack.enter_context(start())

@@ -13,7 +13,7 @@ from tests.outages.machine import Machine, UnavailableError, find_program, run_p
 
 CLIENT_TIMEOUT_S = 60.0
 """Longer than a driver waits for a Primary."""
-PARSE_VERSION = "8.6.94"
+PARSE_VERSION = "9.12.0"
 
 PHP_PAGE = """\
 <?php

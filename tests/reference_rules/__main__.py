@@ -83,7 +83,7 @@ def _print_sum(title: str, states: int, tallies: Tallies) -> None:
 
 def _print_row(title: str, cells: Iterable[str]) -> None:
     widths = (max(9, len(column)) for column in ("states", *COLUMNS))
-    print(f"{title:<36}", *map(str.rjust, cells, widths), sep="  ", flush=True)
+    print(f"{title:<36}", *map(str.rjust, cells, widths, strict=False), sep="  ", flush=True)
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ class Tally:
         self.counts[kind] += 1
         self.examples.setdefault(kind, f"{description}: {state}")
 
-    def merge(self, other: "Tally") -> None:
+    def merge(self, other: Tally) -> None:
         self.counts.update(other.counts)
         self.examples = other.examples | self.examples
 

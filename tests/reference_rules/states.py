@@ -3,7 +3,7 @@
 import random
 from collections.abc import Iterator
 from itertools import combinations, combinations_with_replacement, product
-from typing import Literal, TypeVar
+from typing import Literal
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -120,9 +120,6 @@ class B(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     domain: str = ""
     machine: str = ""
     """Empty: it has a machine of its own."""
-
-
-NodeT = TypeVar("NodeT", M, S, B)
 
 
 class State(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
@@ -331,7 +328,7 @@ def shared_sites() -> Iterator[State]:
         )
 
 
-def _place_on_machines(nodes: tuple[NodeT, ...], digits: str, domain: str) -> tuple[NodeT, ...]:
+def _place_on_machines[NodeT: (M, S, B)](nodes: tuple[NodeT, ...], digits: str, domain: str) -> tuple[NodeT, ...]:
     return tuple(replace(node, machine=f"pw{digit}", domain=domain) for node, digit in zip(nodes, digits, strict=True))
 
 

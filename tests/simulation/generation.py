@@ -7,7 +7,6 @@ work, because clients depend on these. No sequence is written for a particular f
 import random
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import TypeVar
 
 from tests.simulation.scenario import (
     OPERATION_ID,
@@ -25,8 +24,6 @@ from tests.simulation.scenario import (
 )
 from tests.simulation.world.faults import FAULT_KINDS, Fault
 from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
-
-ChoiceT = TypeVar("ChoiceT")
 
 UNMANAGED_SHARE = 0.125
 WEIGHT_BY_FAULT = {"console link": 3, "lost answers": 1, "sudo": 1, "broken file": 1, "faulty client": 1}
@@ -182,7 +179,7 @@ class _EventGenerator:
             yield from self._choose(reactions)()
         yield from self._follow_card() if dice.random() < 0.6 else ()
 
-    def _choose(self, weights: Mapping[ChoiceT, int]) -> ChoiceT:
+    def _choose[ChoiceT](self, weights: Mapping[ChoiceT, int]) -> ChoiceT:
         return self._dice.choices(list(weights), list(weights.values()))[0]
 
     def _choose_node(self) -> tuple[str, Role]:

@@ -5,12 +5,9 @@ Hypothesis would need hundreds of runs for that, and each takes seconds.
 
 from collections.abc import Callable, Iterator
 from dataclasses import MISSING, fields, replace
-from typing import TypeVar
 
 from tests.simulation.scenario import Event, Scenario
 from tests.simulation.world.site import Site
-
-PartT = TypeVar("PartT", Site, Event)
 
 
 def shrink(scenario: Scenario, still_fails: Callable[[Scenario], bool]) -> Scenario:
@@ -40,7 +37,7 @@ def _list_simpler(scenario: Scenario) -> Iterator[Scenario]:
             yield replace(scenario, events=[*events[:index], simpler, *events[index + 1 :]])
 
 
-def _list_with_one_default(part: PartT) -> Iterator[PartT]:
+def _list_with_one_default[PartT: (Site, Event)](part: PartT) -> Iterator[PartT]:
     for key in fields(part):
         if key.default not in (MISSING, getattr(part, key.name)):
             yield replace(part, **{key.name: key.default})

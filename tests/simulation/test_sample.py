@@ -1,6 +1,5 @@
 """A sample with fixed seeds: it has no violation, leaves nothing out, and can be repeated."""
 
-import os
 import subprocess
 import sys
 from collections import Counter, defaultdict
@@ -61,9 +60,7 @@ def test_every_action_runbook_and_fault_occurs() -> None:
 
 
 def test_the_same_seed_gives_the_same_story_in_another_process() -> None:
-    """`OTHER_PYTHON` names the interpreter of another environment."""
-    python = os.environ.get("OTHER_PYTHON", sys.executable)
-    command = [python, "-m", "tests.simulation", "--seed", "1", "--runs", "2", "--stories"]
+    command = [sys.executable, "-m", "tests.simulation", "--seed", "1", "--runs", "2", "--stories"]
     output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
     stories = [part.splitlines()[1:] for part in output.split("\n\n")[:2]]
     assert stories[::-1] == [play(generate_scenario(seed)).story for seed in (2, 1)]

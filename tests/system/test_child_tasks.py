@@ -38,7 +38,7 @@ async def test_the_error_of_a_call_is_that_of_the_caller() -> None:
 
 
 async def lose_cancellations(count: int) -> None:
-    """As `asyncio.wait_for` does in Python 3.11, if the cancellation meets a result."""
+    """As a library may do if the cancellation meets a result."""
     for _ in range(count):
         with suppress(asyncio.CancelledError):
             await asyncio.Event().wait()

@@ -44,7 +44,7 @@ QUOTES = 'put the text in quotes, as in key = "text"'
         ("[health]", "[health", 2, "close it with ]"),
         ("[[nodes]]", "[[nodes]", 8, "close it with ]]"),
         ('"/health"', r'"C:\users"', 3, r"write \\ instead of \, or use single quotes"),
-        ('"/health"', '{ a = "b", }', 3, "delete the comma before }"),
+        ('"/health"', '{ a = "b"', 4, "line 3: add the missing } at the end of the table"),
         ('name = "prod"', "name: prod", 1, f"write = instead of : after the key, and {QUOTES}"),
         ("spare", "path", 5, "`path` is also in line 3: delete one of them"),
         ("[[nodes]]", "[health]", 8, "[health] is also in line 2: if there can be several, write [[health]] each time"),

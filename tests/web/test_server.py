@@ -47,7 +47,7 @@ class Site:
         page = await self.get(f"/login?token={self.authenticator.token}")
         [self.key] = re.findall('data-key="(.*?)"', await page.text())
 
-    def tab(self, size: str = "?width=100&height=30", origin: str = "") -> "asyncio.Future[ClientWebSocketResponse]":
+    def tab(self, size: str = "?width=100&height=30", origin: str = "") -> asyncio.Future[ClientWebSocketResponse]:
         connect = self.session.ws_connect(f"{self.url}/ws/{self.key}{size}", origin=origin or self.url)
         return asyncio.ensure_future(_opened(connect))
 

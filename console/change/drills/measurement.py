@@ -53,7 +53,7 @@ async def measure_run(
     return outcome, message
 
 
-async def _store_result(run: Run, measurement: "_Measurement", cluster: LiveCluster, history: DrillHistory) -> None:
+async def _store_result(run: Run, measurement: _Measurement, cluster: LiveCluster, history: DrillHistory) -> None:
     is_drill = run.confirmation.is_drill
     await measurement.wait_for_recovery(run, EXTRA_MEASURING_TIME_S if is_drill else 0.0)
     impact = run.client_impact or ClientImpact()

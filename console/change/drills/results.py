@@ -78,5 +78,5 @@ class DrillHistory:
     def _read(self) -> list[DrillResult]:
         try:
             return msgspec.json.decode(read_limited(self.path, MAX_FILE_BYTES), type=_ResultFile).results
-        except (OSError, ValueError, RecursionError):
+        except OSError, ValueError, RecursionError:
             return []

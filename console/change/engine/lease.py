@@ -68,7 +68,7 @@ class HeldLease:
         ttl_s: float,
         takes_over: Sequence[str] = (),
         activity: Activity | None = None,
-    ) -> "HeldLease":
+    ) -> HeldLease:
         """Acquire the lease. Raises LeaseTaken, Refused or Unclear."""
         claim = Claim(
             owner=owner,

@@ -23,12 +23,12 @@ class HashChainAnchor(Immutable):
     hash: str
 
     @classmethod
-    def read(cls, folder: Path) -> "HashChainAnchor | None":
+    def read(cls, folder: Path) -> HashChainAnchor | None:
         """The anchor in a state directory; None if there is none or it cannot be read."""
         try:
             journal_id, seq, digest = read_limited(folder / ANCHOR_FILE, MAX_FILE_BYTES).decode("ascii").split()
             return cls(journal_id, int(seq), digest)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def write(self, folder: Path, hash_at: Callable[[int], str]) -> None:

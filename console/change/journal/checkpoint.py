@@ -70,7 +70,7 @@ def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
         checkpoint = msgspec.json.decode(read_limited(path.with_name(CHECKPOINT_FILE), MAX_FILE_BYTES), type=Checkpoint)
         seqs = [*checkpoint.unfinished_run_seqs, checkpoint.last_seq]
         records = [decode_record(*row) for row in read_rows(path, seqs)]
-    except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):
+    except OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError:
         return 0, []
     complete = [record.seq for record in records if not record.corruption_reason] == seqs
     if checkpoint.version == FORMAT_VERSION and complete and checkpoint.digest == _hash_records(records):

@@ -175,7 +175,7 @@ def _open_position_file(path: Path) -> Iterator[tuple[int | None, bool]]:
     try:
         ensure_private_file(path)
         descriptor = os.open(path, os.O_RDWR | os.O_CLOEXEC)
-    except (OSError, JournalError):
+    except OSError, JournalError:
         yield None, False
         return
     try:

@@ -79,7 +79,7 @@ def read_first_or_last_body(connection: sqlite3.Connection, order: str) -> dict[
     row = connection.execute(f"SELECT {_select_column('body')} FROM record ORDER BY seq {order} LIMIT 1").fetchone()
     try:
         body = json.loads(row[0]) if row else {}
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return {}
     return body if isinstance(body, dict) else {}
 

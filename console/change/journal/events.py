@@ -430,7 +430,7 @@ def decode_event(kind: str, detail: Mapping[str, Any]) -> JournalEvent:
 def _is_readable(detail: Mapping[str, Any], event_class: type[JournalEvent]) -> bool:
     try:
         msgspec.convert(detail, event_class)
-    except (msgspec.ValidationError, UnicodeError):  # half a surrogate pair in a key
+    except msgspec.ValidationError, UnicodeError:  # half a surrogate pair in a key
         return False
     return True
 

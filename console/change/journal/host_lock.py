@@ -29,7 +29,7 @@ class HostLock(msgspec.Struct):
     _handle: int
 
     @classmethod
-    def acquire(cls, folder: Path, cluster: str, run: str, change: str) -> "HostLock":
+    def acquire(cls, folder: Path, cluster: str, run: str, change: str) -> HostLock:
         """Acquire the lock. Raises HostLockTaken if another console holds it, or JournalError."""
         path = locate_lock_file(folder, cluster)
         try:

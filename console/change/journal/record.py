@@ -132,7 +132,7 @@ def decode_record(seq: int, prev: bytes, body: bytes, digest: bytes) -> Record:
     corruption = "" if hash_record(prev, body) == digest else "its content does not match its hash"
     try:
         return make_record(seq, json.loads(body), digest.hex(), corruption)
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError:
         return Record(
             seq=seq, at=datetime.fromtimestamp(0, UTC), kind="?", corruption_reason=corruption or "not valid JSON"
         )

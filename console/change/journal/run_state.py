@@ -65,7 +65,7 @@ class RunState(Immutable, kw_only=True):
     """Empty if it is known only from the summary that another operator has shared."""
 
     @classmethod
-    def from_records(cls, records: Sequence[Record]) -> "RunState":
+    def from_records(cls, records: Sequence[Record]) -> RunState:
         """The records are those of one run, in order; any of them may be missing."""
         first = records[0]
         # A run can begin with a record about its lease, which has no action.

@@ -75,7 +75,7 @@ class Journal:
         self._executor = ThreadPoolExecutor(max_workers=1, thread_name_prefix="journal")
 
     @classmethod
-    def open(cls, folder: Path, cluster: str, read_only: bool = False) -> "Journal":
+    def open(cls, folder: Path, cluster: str, read_only: bool = False) -> Journal:
         """Open or create the journal of a state directory. Raises JournalError with the fix."""
         require_free_descriptors()
         path = folder / JOURNAL_FILE
@@ -306,7 +306,7 @@ def _detect_clock_step(head: Mapping[str, Any], now: datetime) -> events.ClockSt
     """An extra record if the wall clock was set back; records are ordered by seq."""
     try:
         back_s = (datetime.fromisoformat(head["@timestamp"]) - now).total_seconds()
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
     return events.ClockStepped(back_s=back_s) if back_s > CLOCK_TOLERANCE_S else None
 

@@ -64,7 +64,7 @@ async def verify_copies(
     """Compare the journal with its readable copies, and add the problems found."""
     try:
         first = next(iter_rows(path), None)
-    except (sqlite3.Error, OSError):
+    except sqlite3.Error, OSError:
         return result
     journal_id = decode_record(*first).journal_id if first else ""
     problems = list(result.problems)

@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable, Mapping
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -30,7 +29,6 @@ MAX_HOST_WAIT_S = READ_TIMEOUT_S
 WAIT_INTERVAL_S = 0.25
 
 PlanFactory = Callable[[Snapshot, str, str, Mapping[str, ParameterValue]], Plan]
-ClusterComponentT = TypeVar("ClusterComponentT", AppServer, Balancer, Member, SpareMember)
 
 
 class FreshDataWaiter:
@@ -149,7 +147,9 @@ def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool]:
     return bool(plan.blocking_checks), plan.impact.grade, plan.is_safe_with_warnings
 
 
-def _reset_ages(parts: tuple[ClusterComponentT, ...]) -> tuple[ClusterComponentT, ...]:
+def _reset_ages[ClusterComponentT: (AppServer, Balancer, Member, SpareMember)](
+    parts: tuple[ClusterComponentT, ...],
+) -> tuple[ClusterComponentT, ...]:
     return tuple(part if part.age_s is None or is_fresh(part.age_s) else replace(part, age_s=0.0) for part in parts)
 
 

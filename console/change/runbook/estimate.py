@@ -36,7 +36,7 @@ class DurationStats(Immutable):
     sample_count: int
 
     @classmethod
-    def from_samples(cls, samples_s: Iterable[float]) -> "DurationStats | None":
+    def from_samples(cls, samples_s: Iterable[float]) -> DurationStats | None:
         """Summarize the samples; None if there are none."""
         ordered = sorted(samples_s)
         return cls(ordered[0], median(ordered), ordered[-1], len(ordered)) if ordered else None

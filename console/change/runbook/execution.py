@@ -88,7 +88,7 @@ class RunbookRun:
         runbook: Runbook,
         values: Mapping[str, ParameterValue],
         reason: str,
-    ) -> "RunbookRun":
+    ) -> RunbookRun:
         """Start a new run and journal it. Raises JournalError or PlanError."""
         journal = require_journal(session)
         check_no_runbook_is_running(session)
@@ -100,7 +100,7 @@ class RunbookRun:
         return cls(session, operator, get_runbook_run([record], id))
 
     @classmethod
-    async def resume(cls, session: RunbookSession, operator: Operator, id: str) -> "RunbookRun":
+    async def resume(cls, session: RunbookSession, operator: Operator, id: str) -> RunbookRun:
         """Resume a run that has not finished. Raises JournalError, PlanError or RunTakenOver."""
         journal = require_journal(session)
         check_no_runbook_is_running(session)

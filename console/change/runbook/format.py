@@ -97,7 +97,7 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Parameter in braces with the names of the targets to include; if its value is empty, all are."""
     also: str = ""
     """For `each machine`: parameter in braces with load balancers whose machines are included, too."""
-    stages: list["StageTable"] = msgspec.field(default_factory=list)
+    stages: list[StageTable] = msgspec.field(default_factory=list)
     unless: str = ""
     """The stage is left out if this condition holds."""
     without_lease: bool = False
@@ -171,7 +171,7 @@ class Runbook:
         """Content of the file, which a run stores."""
 
     @classmethod
-    def read(cls, path: Path) -> "Runbook":
+    def read(cls, path: Path) -> Runbook:
         """Read and validate a file. Raises RunbookError."""
         try:
             if insecure := describe_world_writable_risk(path):
@@ -189,7 +189,7 @@ class Runbook:
         return runbook
 
     @classmethod
-    def decode(cls, name: str, text: str, path: Path) -> "Runbook":
+    def decode(cls, name: str, text: str, path: Path) -> Runbook:
         """Validate a text. Raises RunbookError with the line, the number of the stage, and the field."""
         sections: tuple[TextSection, ...] = ()
         lines: dict[str, int] = {}

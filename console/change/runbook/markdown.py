@@ -7,7 +7,8 @@ the longer description of the runbook.
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from console.system.imports import load_markdown_it
+lazy from markdown_it import MarkdownIt
+
 from console.toml.decode import InvalidValueError
 from console.values.immutable import Immutable
 
@@ -47,7 +48,7 @@ def split_front_matter(text: str) -> tuple[str, tuple[TextSection, ...]]:
 def _split_sections(lines: Sequence[str], first: int) -> Iterator[TextSection]:
     """Split at second-level headings, except those in code blocks."""
     body = lines[first:]
-    tokens = load_markdown_it().MarkdownIt("commonmark").parse("\n".join(body))
+    tokens = MarkdownIt("commonmark").parse("\n".join(body))
     headings = [
         (token.map[0], token.map[1], inline.content)
         for token, inline in pairwise(tokens)

@@ -195,7 +195,7 @@ class StageQuestion(Immutable, kw_only=True):
             return required
         return replace(required, text_to_type=self.plan.cluster, warning=warning, without_lease=True)
 
-    def confirm(self, reason: str, typed_text: str) -> "Answer | None":
+    def confirm(self, reason: str, typed_text: str) -> Answer | None:
         """The answer of a person who continues; None if the text is not the one that is asked for."""
         if self.text_to_type is None and self.plan is None:
             return Answer(choice=CONTINUE_CHOICE)

@@ -105,7 +105,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             return ""
         try:
             value = VALUE_PARSERS[self.type](raw)
-        except (ValueError, OverflowError):  # an infinite number
+        except ValueError, OverflowError:  # an infinite number
             expected = INPUT_HINT_BY_TYPE[NUMERIC_TYPES[self.type]] if self.type in NUMERIC_TYPES else self.type
             raise ValueError(f"expected {expected}, got '{raw}'") from None
         if self.choices and str(value) not in self.choices:

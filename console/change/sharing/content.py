@@ -3,7 +3,7 @@
 import zlib
 from collections.abc import Iterable
 from datetime import UTC, datetime
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import msgspec
 from msgspec.structs import replace
@@ -23,8 +23,6 @@ MAX_COMPRESSED_BYTES = 8 * 2**20
 MAX_PLAN_INPUTS_BYTES = 256 * 2**20
 """Of all plan inputs of a shared run, unpacked."""
 AUTHOR_FIELD_PREFIXES = ("user.", "host.", "source.", "web.")
-
-DecodedT = TypeVar("DecodedT")
 
 
 class SharedRecord(Immutable, kw_only=True):
@@ -46,7 +44,7 @@ class SharedRecord(Immutable, kw_only=True):
     detail: dict[str, Any]
 
     @classmethod
-    def from_record(cls, record: Record) -> "SharedRecord":
+    def from_record(cls, record: Record) -> SharedRecord:
         return cls(
             id=record.original_hash,
             at_s=record.at.timestamp(),
@@ -97,7 +95,7 @@ class PlanInput(Immutable, kw_only=True):
     steps_hash: str
 
     @classmethod
-    def from_plan(cls, plan: Plan, snapshot: Snapshot) -> "PlanInput":
+    def from_plan(cls, plan: Plan, snapshot: Snapshot) -> PlanInput:
         stops = tuple(one for one in snapshot.inspections if one.request.topic is InspectionTopic.STOP)
         common = replace(snapshot, inspections=tuple(one for one in snapshot.inspections if one not in stops))
         return cls(
@@ -156,9 +154,9 @@ def decompress_content(packed: bytes) -> SharedRunContent:
     return SharedRunContent(content.records, inputs)
 
 
-def decompress_json(packed: bytes, kind: type[DecodedT]) -> DecodedT:
+def decompress_json[DecodedT](packed: bytes, kind: type[DecodedT]) -> DecodedT:
     """Raises ValueError."""
     try:
         return msgspec.json.decode(zlib.decompressobj().decompress(packed, MAX_UNCOMPRESSED_BYTES), type=kind)
-    except (zlib.error, msgspec.DecodeError, RecursionError, UnicodeError):
+    except zlib.error, msgspec.DecodeError, RecursionError, UnicodeError:
         raise ValueError(ALTERED_DOCUMENT_MESSAGE) from None

@@ -100,7 +100,7 @@ class Outbox:
     def read_plan_input(self, run: str) -> bytes:
         try:
             return bytes.fromhex(read_limited(self._locate(run), 2 * MAX_COMPRESSED_BYTES).decode())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return b""
 
     def _load(self, id: str) -> list[Record]:
@@ -128,7 +128,7 @@ class Outbox:
     def _read_position(self) -> int | None:
         try:
             return parse_digits(read_limited(self._locate("position"), 64).decode().removeprefix(f"{FORMAT_VERSION} "))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def _locate(self, name: str) -> Path:

@@ -66,13 +66,11 @@ class RunSharing:
         self._schedule(SYNC_INTERVAL_S)
 
     @classmethod
-    async def start(
-        cls, board: TeamBoard, journal: Journal, get_file: Callable[[], ClusterFile]
-    ) -> "RunSharing | None":
+    async def start(cls, board: TeamBoard, journal: Journal, get_file: Callable[[], ClusterFile]) -> RunSharing | None:
         """None if the journal cannot be read, which each change reports by itself."""
         try:
             return cls(board, journal, await asyncio.to_thread(Outbox, journal), get_file)
-        except (JournalError, sqlite3.Error):
+        except JournalError, sqlite3.Error:
             return None
 
     @property

@@ -63,7 +63,7 @@ class Takeover(Immutable):
     sharing: RunSharing
 
     @classmethod
-    async def prepare(cls, session: TakeoverSession, work: SharedRun, config_dir: Path) -> "Takeover":
+    async def prepare(cls, session: TakeoverSession, work: SharedRun, config_dir: Path) -> Takeover:
         """Read, check and plan the run; this changes nothing. Raises TakeoverRefused."""
         with _explain_errors(f"Cannot take over run {work.id}"):
             if (sharing := session.sharing) is None:

@@ -74,7 +74,7 @@ class Parameter(Immutable, kw_only=True):
             parsed = type(self.default)(value)
             if parsed != value:
                 raise ValueError(text)
-        except (ValueError, OverflowError):  # an infinite number
+        except ValueError, OverflowError:  # an infinite number
             raise PlanError(
                 f"expected {INPUT_HINT_BY_TYPE[self.value_type]}, got '{text}'", parameter=self.name
             ) from None

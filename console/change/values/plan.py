@@ -46,7 +46,7 @@ class PlanError(OperatorError):
         self.unknown_name = unknown_name
 
     @classmethod
-    def from_unknown_name(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> "PlanError":
+    def from_unknown_name(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> PlanError:
         """The error for a name that is not among `names`."""
         choices = f"{format_name_suggestion(name, names)}there are: {', '.join(names) or 'none'}"
         return cls(f"no {kind} '{name}'; {choices}{advice}", unknown_name=name)
@@ -75,7 +75,7 @@ class Check(Immutable, kw_only=True):
     """Another check of its plan names why it has failed, so only the details show this one."""
 
     @classmethod
-    def from_failed_read(cls, name: str, reason: str, *, fix: str = "") -> "Check":
+    def from_failed_read(cls, name: str, reason: str, *, fix: str = "") -> Check:
         """The warning that something is unknown. The plan waits for it, and then needs a typed name."""
         cause = classify(reason)
         return cls(
@@ -88,7 +88,7 @@ class Check(Immutable, kw_only=True):
             unread_cause=cause.code,
         )
 
-    def mark_if_unanswered(self, reason: str, fix: str = SLOW_READ_FIX) -> "Check":
+    def mark_if_unanswered(self, reason: str, fix: str = SLOW_READ_FIX) -> Check:
         """If it has failed because a read was too slow, it says only that, and the plan waits for the next read."""
         cause = classify(reason)
         if self.ok or cause.code not in PASSING_CAUSES:
@@ -229,7 +229,7 @@ class Plan(Immutable, kw_only=True):
     hash_version: int = 2
     """1 for a plan that Watchkeeper 0.1 has stored."""
 
-    def add_risk(self, kind: RiskKind, text: str) -> "Plan":
+    def add_risk(self, kind: RiskKind, text: str) -> Plan:
         return replace(self, risks=(*self.risks, Risk(kind, text)))
 
     @property
@@ -336,11 +336,11 @@ class Plan(Immutable, kw_only=True):
         """The option of the command line that confirms it."""
         return "--yes" if self.text_to_type is None else f"--confirm {shlex.quote(self.text_to_type)}"
 
-    def overrules_other_hold_than(self, confirmed: "Plan") -> bool:
+    def overrules_other_hold_than(self, confirmed: Plan) -> bool:
         """Whether it ends the hold of an operator whom the confirmed plan did not name."""
         return self.overridden_hold_owner not in ("", confirmed.overridden_hold_owner)
 
-    def has_state_of(self, fresh: "Plan") -> bool:
+    def has_state_of(self, fresh: Plan) -> bool:
         """Whether `fresh` was made from the same state: the first reading of a value is no change.
 
         For the drain of a server that is not healthy, the checks of the load balancers are no change either. They
@@ -353,11 +353,11 @@ class Plan(Immutable, kw_only=True):
             after = _omit_check_results(after)
         return before.keys() == after.keys() and all(before[key] in (after[key], *UNREAD_VALUES) for key in before)
 
-    def is_repeated_by(self, fresh: "Plan") -> bool:
+    def is_repeated_by(self, fresh: Plan) -> bool:
         """Whether `fresh` has the same state and the same steps."""
         return self.has_state_of(fresh) and self.hash == replace(fresh, state_fingerprint=self.state_fingerprint).hash
 
-    def describe_difference(self, other: "Plan") -> str:
+    def describe_difference(self, other: Plan) -> str:
         """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
         before = dict(self.state_fingerprint)
         after = dict(other.state_fingerprint)

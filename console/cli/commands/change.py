@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mappin
 from datetime import UTC, datetime
 from functools import partial
 from math import inf
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 from msgspec.structs import replace
@@ -66,7 +66,6 @@ EXIT_CODES = {
     Outcome.UNKNOWN: EXIT_NEEDS_MANUAL_CHECK,
     Outcome.PARTIAL: 130,
 }
-ChoiceT = TypeVar("ChoiceT", bound=str)
 
 MAIN_ACTIONS = ("drain", "step-down", "add-secondary", "resize")
 HEADING_BY_TIER = {
@@ -467,7 +466,7 @@ async def ask_step_timeout_choice(event: Event, as_json: bool) -> str:
     return await ask_operator(partial(ask_choice, "choose", choices, "wait"))
 
 
-def ask_choice(prompt: str, choices: Mapping[ChoiceT, str], default: ChoiceT) -> ChoiceT:
+def ask_choice[ChoiceT: str](prompt: str, choices: Mapping[ChoiceT, str], default: ChoiceT) -> ChoiceT:
     """Ask for one of several choices, by number or word. Raises click.Abort."""
     for number, (choice, description) in enumerate(choices.items(), 1):
         echo(f"  {number}  {choice}: {description}", err=True)

@@ -224,7 +224,7 @@ def _choose_scope(answers: Answers, *, discover: bool | None) -> None:
 def _survey_and_write(survey: Survey, *, force: bool, asks: bool) -> Path:
     try:
         path, template = survey.run(force=force)
-    except (click.Abort, KeyboardInterrupt):
+    except click.Abort, KeyboardInterrupt:
         echo("\nInterrupted. No cluster file was written, and nothing was changed on the hosts.", err=True)
         raise
     write_cluster_file(path, template, force=force or asks, asks=sys.stdin.isatty())

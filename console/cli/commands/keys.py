@@ -4,6 +4,9 @@ import click
 
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, get_settings, with_common_options
+lazy from console.change.journal.store import read_first_version
+lazy from console.tui.key_table import format_default_keys, list_keys_by_screen
+lazy from console.tui.keymap import Keymap
 
 
 @click.command()
@@ -15,10 +18,6 @@ def keys(as_json: bool, as_markdown: bool) -> None:
 
     To change keys, use these ids in `keys.toml` in the configuration directory.
     """
-    from console.change.journal.store import read_first_version
-    from console.tui.key_table import format_default_keys, list_keys_by_screen
-    from console.tui.keymap import Keymap
-
     if as_markdown:
         echo(format_default_keys(), nl=False)
         return

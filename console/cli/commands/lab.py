@@ -20,6 +20,9 @@ from console.cli.output.traffic import describe_failures, summarize_traffic
 from console.cluster.snapshot import Health, Snapshot
 from console.config.clusterfile import ClusterFile
 from console.config.locations import DEMO_MARKER_FILE, DEMO_STATE_DIR
+lazy from console.cli.commands.plain import run_plain_mode
+lazy from console.tui import run_console
+lazy from console.tui.tour import Tour
 
 READY_TIMEOUT_S = 60.0
 LAB_ENDED_MESSAGE = "The lab was stopped and deleted. To connect your own cluster: watchkeeper init"
@@ -117,8 +120,6 @@ def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
         settings.cluster = "lab"
         file = settings.read_cluster_file()
         if plain:
-            from console.cli.commands.plain import run_plain_mode
-
             code = run_plain_mode(file, settings, context.find_root().command, keep_going=keep_going)
         elif full_screen:
             code = _run_console_with_tour(file, owns_lab)
@@ -134,9 +135,6 @@ def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
 
 
 def _run_console_with_tour(file: ClusterFile, owns_lab: bool) -> int:
-    from console.tui import run_console  # here, because other commands start faster without textual
-    from console.tui.tour import Tour
-
     state_dir = get_settings().main_state_dir
     faults = {verb: partial(apply_fault, verb, "lab", state_dir) for verb in FAULTS}
     for verb, fault in faults.items():

@@ -5,6 +5,8 @@ import click
 from console.cli.command_list import COMMAND_MODULES
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, with_common_options
+lazy from console.cli.output.manual import print_matches, print_topic
+lazy from console.manual.manual import CONTENTS, load_manual
 
 
 @click.command()
@@ -16,9 +18,6 @@ def help(words: tuple[str, ...]) -> None:
     TOPIC is an action, a runbook, the code of a finding, a page, or words to search for. Without it, the contents are
     shown.
     """
-    from console.cli.output.manual import print_matches, print_topic  # here, because `--help` loads every command
-    from console.manual.manual import CONTENTS, load_manual
-
     manual = load_manual()
     query = " ".join(words).strip() or CONTENTS
     if topic := manual.find(query):

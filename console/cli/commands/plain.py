@@ -40,6 +40,8 @@ from console.values.times import format_time
 
 EXIT_CODES_BY_SEVERITY = (0, 3, 2, 4, EXIT_INTERRUPTED, 1, 5)
 """Exit codes, the worst last."""
+COMPLETION_BINDINGS = {"readline": "tab: complete", "editline": "bind ^I rl_complete"}
+"""Python is built with one of these libraries, and each ignores the syntax of the other."""
 INTERRUPT_CHOICES = {
     "wait": "keep following the change",
     "stop": "finish the current step and start no other",
@@ -262,7 +264,8 @@ class PlainShell:
                 matches = [line[skip:] for line in list_completions(self.context) if line.startswith(prefix)]
                 return matches[state] if state < len(matches) else None
 
-            self._get_typed_text = readline.get_line_buffer
+            # Until the next key, editline keeps the previous line with its line break.
+            self._get_typed_text = lambda: readline.get_line_buffer().rpartition("\n")[2]
             readline.set_completer(complete)
             readline.set_completer_delims(" ")
-            readline.parse_and_bind("tab: complete")
+            readline.parse_and_bind(COMPLETION_BINDINGS[readline.backend])

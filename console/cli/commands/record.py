@@ -20,6 +20,7 @@ from console.recording.recorder import Recorder
 from console.reloading import FileReloader
 from console.system.coarse_loop import CoarseEventLoop
 from console.system.event_loop import run_in_new_loop
+lazy from console.recording.metrics import serve_metrics
 
 METRICS_HOST = "127.0.0.1"
 METRICS_PORT = 9478
@@ -100,8 +101,6 @@ async def _record(file: ClusterFile, address: tuple[str, int] | None, write_prob
         if write_probe:
             monitor.start_write_probe()
         if address:
-            from console.recording.metrics import serve_metrics  # here, because `--help` loads every command
-
             _log(f"serving metrics at {stack.enter_context(serve_metrics(recorder, *address))}")
         await monitor.refresh()
         _log(f"recording {monitor.cluster} to {recorder.recording.path}")

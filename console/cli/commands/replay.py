@@ -24,6 +24,8 @@ from console.replay.archive import EXPORT_TIME_MARGIN, Archive
 from console.replay.player import RECENT_EVENTS_WINDOW, Player, ReplayPosition, ReplayStart
 from console.replay.typed_time import parse_time
 from console.values.times import format_time, format_time_of_day
+lazy from console.cli.commands.fleet import load_fleet
+lazy from console.tui import run_console
 
 MAX_PRINTED_EVENTS = 10
 OFFSET_OPTION_TYPE = NumberRange(-1000, 1000)
@@ -128,9 +130,6 @@ def _print_moment(player: Player, moment: ReplayPosition, as_json: bool) -> None
 
 
 def _open_console(player: Player, moment: ReplayPosition, file: ClusterFile | None) -> int:
-    from console.cli.commands.fleet import load_fleet
-    from console.tui import run_console
-
     settings = get_settings()
     options = click.get_current_context().find_root().params
     return run_console(

@@ -4,7 +4,6 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import aclosing, asynccontextmanager, suppress
-from typing import TypeVar
 
 import click
 from msgspec.structs import replace
@@ -35,13 +34,16 @@ from console.presentation.status_json import availability_to_json, change_to_jso
 from console.system.tasks import TaskOwner
 from console.system.waiting import wait_until
 from console.values.times import format_time_of_day
+lazy from console.change.journal import JournalError
+lazy from console.change.journal.past_changes import read_unfinished_records
+lazy from console.change.journal.run_state import list_unfinished_runs
+lazy from console.change.repair.advisor import RepairAdvisor
 
-ResultT = TypeVar("ResultT")
 READ_TIMEOUT_S = 15.0
 """How long commands try to read all of the cluster on a busy machine."""
 
 
-async def ask_operator(question: Callable[[], ResultT]) -> ResultT:
+async def ask_operator[ResultT](question: Callable[[], ResultT]) -> ResultT:
     """Ask the operator without blocking the event loop. Raises click.Abort."""
     background = get_settings().background_loop
     return await (background.ask(question) if background else asyncio.to_thread(question))
@@ -198,18 +200,12 @@ def _list_faulty_services(snapshot: Snapshot) -> list[str]:
 @asynccontextmanager
 async def _open_advisor(monitor: Monitor) -> AsyncIterator[Advisor]:
     """That of the plain prompt, or a new one. The planner is slow to import, and a healthy cluster needs none."""
-    from console.change.repair.advisor import RepairAdvisor
-
     async with TaskOwner() as tasks:
         yield monitor.advisor or RepairAdvisor(monitor, get_settings().state_dir, tasks)
 
 
 def _add_unfinished_changes(monitor: Monitor) -> None:
     """Without the runs that the replica set stores, only the journal knows them. It is slow to import."""
-    from console.change.journal import JournalError
-    from console.change.journal.past_changes import read_unfinished_records
-    from console.change.journal.run_state import list_unfinished_runs
-
     with suppress(JournalError):  # the state of the cluster must be shown without a journal
         runs = list_unfinished_runs(read_unfinished_records(get_settings().state_dir))
         own = (run for run in runs if run.cluster == monitor.cluster and not run.running)

@@ -7,14 +7,12 @@ from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
 from console.cli.common.signals import SignalHandler
 from console.system.event_loop import end_other_tasks, schedule_frequent_collection
-
-ResultT = TypeVar("ResultT")
 
 
 class BackgroundLoop:
@@ -33,7 +31,7 @@ class BackgroundLoop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="background", daemon=True)
         self._thread.start()
 
-    def run(self, work: Coroutine[Any, Any, ResultT]) -> ResultT:
+    def run[ResultT](self, work: Coroutine[Any, Any, ResultT]) -> ResultT:
         """Wait for the result of work, and ask its questions meanwhile. Raises KeyboardInterrupt if cancelled."""
         context = click.get_current_context(silent=True)
 
@@ -72,7 +70,7 @@ class BackgroundLoop:
         if self._task is not None:
             self._loop.call_soon_threadsafe(self._task.cancel)
 
-    async def ask(self, question: Callable[[], ResultT]) -> ResultT:
+    async def ask[ResultT](self, question: Callable[[], ResultT]) -> ResultT:
         """Ask a question in the main thread. Raises click.Abort if it is not answered."""
         future: asyncio.Future[ResultT] = self._loop.create_future()
 
@@ -83,7 +81,7 @@ class BackgroundLoop:
         def call() -> None:
             try:
                 answer = self._signals.run_interruptible(question)
-            except (click.Abort, KeyboardInterrupt, EOFError):
+            except click.Abort, KeyboardInterrupt, EOFError:
                 self._loop.call_soon_threadsafe(resolve, lambda: future.set_exception(click.Abort()))
             except click.ClickException as error:
                 self._loop.call_soon_threadsafe(resolve, lambda problem=error: future.set_exception(problem))

@@ -30,7 +30,7 @@ def run_for_exit_code(command: Callable[[], int | None]) -> int:
     except OperatorError as failure:
         echo(f"Error: {failure}", err=True)
         return 2
-    except (click.Abort, KeyboardInterrupt):
+    except click.Abort, KeyboardInterrupt:
         return EXIT_INTERRUPTED
     except BrokenPipeError:
         redirect_to_devnull(sys.stdout)

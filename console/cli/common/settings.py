@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 import platformdirs
@@ -17,13 +17,13 @@ from console.config.locations import LAB_CLUSTER_FILE, find_clusters, select_sta
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.system.files import expand_home
 from console.values.duration import DURATION_FORMAT_HINT, Duration, format_rounded_duration
+lazy from console import lab
 
-if TYPE_CHECKING:
+if TYPE_CHECKING:  # a dataclass loads the types of its fields, even if their import is lazy
     from console.cli.common.background import BackgroundLoop
     from console.session import Session
 
 APP_NAME = "watchkeeper"
-CommandT = TypeVar("CommandT", bound=Callable[..., Any])
 PATH_OPTION_TYPE = click.Path(path_type=Path)
 CLUSTER_OPTION_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, else the only one, else the lab)."
 STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows)."
@@ -73,9 +73,9 @@ class Settings:
     read_only: bool = False
     plain: bool = False
     ascii_only: bool = False
-    background_loop: "BackgroundLoop | None" = None
+    background_loop: "BackgroundLoop | None" = None  # noqa: UP037
     """The event loop of the plain prompt, which runs in another thread."""
-    session: "Session | None" = None
+    session: "Session | None" = None  # noqa: UP037
     """The session of that prompt; its commands use it instead of opening another one."""
     interactive: bool = False
     """That prompt is interactive: it asks for missing values."""
@@ -136,7 +136,7 @@ class Settings:
             return self.session.file
         return ClusterFile.read(self.find_cluster_path(), self.plugins)
 
-    def find_open_session(self, file: ClusterFile) -> "Session | None":
+    def find_open_session(self, file: ClusterFile) -> Session | None:
         """The session of the plain prompt, if it uses this file."""
         return self.session if self.session is not None and self.session.file is file else None
 
@@ -175,8 +175,6 @@ class Settings:
 
     def _find_named_path(self, selected: str) -> Path:
         if selected == "lab":
-            from console import lab  # here, because other clusters do not need it
-
             return Path(lab.status("lab", self.main_state_dir).cluster_file)
         known = self.find_clusters()
         if selected in known:
@@ -188,7 +186,7 @@ class Settings:
         raise UsageError(f"No cluster '{selected}': no such file or name; available: {names}")
 
 
-def with_common_options(command: CommandT) -> CommandT:
+def with_common_options[CommandT: Callable[..., Any]](command: CommandT) -> CommandT:
     """Add the options that every command has."""
     option = partial(click.option, expose_value=False, callback=_store_option)
     cluster = option("--cluster", metavar="FILE|NAME", help=CLUSTER_OPTION_HELP)

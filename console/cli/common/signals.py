@@ -8,9 +8,8 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from types import FrameType
-from typing import Any, TypeVar
+from typing import Any
 
-ResultT = TypeVar("ResultT")
 WAKE_SIGNAL = signal.SIGURG
 """Ends a system call of the main thread; ignored by default."""
 WAKE_INTERVAL_S = 0.01
@@ -65,7 +64,7 @@ class SignalHandler:
             with suppress(termios.error):  # it was closed
                 termios.tcsetattr(self._terminal, termios.TCSANOW, self._mode)
 
-    def run_interruptible(self, work: Callable[[], ResultT]) -> ResultT:
+    def run_interruptible[ResultT](self, work: Callable[[], ResultT]) -> ResultT:
         """Call `work`. Raises KeyboardInterrupt at Ctrl-C, and SignalExit at SIGTERM and SIGHUP."""
         try:
             return self.run_with_interrupt_callback(work, _raise_interrupt)
@@ -76,7 +75,9 @@ class SignalHandler:
                 first = first.__cause__
             raise first from None
 
-    def run_with_interrupt_callback(self, work: Callable[[], ResultT], interrupt: Callable[[], None] | None) -> ResultT:
+    def run_with_interrupt_callback[ResultT](
+        self, work: Callable[[], ResultT], interrupt: Callable[[], None] | None
+    ) -> ResultT:
         """Call `work`, and `interrupt` at each Ctrl-C meanwhile; None defers all signals. Raises SignalExit."""
         outer = self._interrupt
         earlier_exit = self._exit

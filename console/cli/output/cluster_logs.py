@@ -126,5 +126,5 @@ def _print_error_table(errors: Sequence[ErrorSummary], now: datetime) -> None:
         return
     widths = [max(map(len, column)) for column in zip(titles, *rows, strict=True)]
     for mark, level, count, *others in (titles, *rows):
-        cells = map(str.ljust, (mark, level, count.rjust(widths[2]), *others), widths)
+        cells = map(str.ljust, (mark, level, count.rjust(widths[2]), *others), widths, strict=True)
         echo(clean("  ".join(cells).rstrip(), MAX_LINE_LENGTH))

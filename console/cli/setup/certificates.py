@@ -68,7 +68,7 @@ class CertificateTester:
             async with asyncio.timeout(TIMEOUT_S):
                 certificate = await fetch_certificate(address, port, host or address, self._tunnel)
                 return await self._find_trust(address, port, host, certificate) if certificate else None
-        except (OSError, ValueError):  # ValueError: it is no host name
+        except OSError, ValueError:  # ValueError: it is no host name
             return None
 
     async def _find_trust(self, address: str, port: int, host: str, certificate: bytes) -> CertificateResult:
@@ -97,6 +97,6 @@ def _list_names(certificate: bytes) -> list[str]:
         extension = x509.load_der_x509_certificate(certificate).extensions.get_extension_for_class(
             x509.SubjectAlternativeName
         )
-    except (x509.ExtensionNotFound, x509.DuplicateExtension, x509.InvalidVersion, ValueError):
+    except x509.ExtensionNotFound, x509.DuplicateExtension, x509.InvalidVersion, ValueError:
         return []
     return [name for name in extension.value.get_values_for_type(x509.DNSName) if "*" not in name]

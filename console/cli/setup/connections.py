@@ -73,7 +73,7 @@ async def can_connect(host: str, port: int, context: Context) -> bool:
     try:
         async with asyncio.timeout(TUNNEL_TIMEOUT_S if context.tunnel else CONNECT_TIMEOUT_S):
             _, writer = await open_connection(host, port, tunnel=context.tunnel)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
     writer.close()
     return True

@@ -8,7 +8,6 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 import click
 
@@ -18,7 +17,6 @@ from console.cli.setup.sources import BalancerConfigSource
 from console.cluster.text import clean
 from console.config.init_template import Login
 
-ResultT = TypeVar("ResultT")
 MAX_LINE_LENGTH = 2000
 NO_BALANCER_ANSWER = "none"
 
@@ -66,7 +64,7 @@ def say(text: str, label: str = "") -> None:
     echo(wrapper.fill(clean(text, limit=MAX_LINE_LENGTH)), err=True)
 
 
-def ask_until_valid(prompt: str, parse: Callable[[str], ResultT]) -> ResultT | None:
+def ask_until_valid[ResultT](prompt: str, parse: Callable[[str], ResultT]) -> ResultT | None:
     """Ask until `parse` raises no UsageError; None for an empty answer."""
     while answer := click.prompt(prompt, default="", show_default=False, err=True).strip():
         try:

@@ -5,6 +5,9 @@ import os
 import re
 from pathlib import Path
 
+lazy import keyring
+lazy import keyring.errors
+
 from console.cli.common.echo import echo
 from console.cli.common.settings import APP_NAME, UsageError
 from console.cli.setup.options import make_file_reference
@@ -12,7 +15,6 @@ from console.cluster.text import clean
 from console.config.init_template import InitTemplate, SecretReference
 from console.ports.secrets import Secret
 from console.system.error import OperatorError
-from console.system.imports import load_keyring
 
 ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 
@@ -20,14 +22,13 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 def has_keyring() -> bool:
     """By the convention of that library, one with a priority below 1 does not work, or stores plain text."""
     try:
-        return bool(load_keyring().get_keyring().priority >= 1)
-    except (ImportError, AttributeError, ValueError, RuntimeError):  # the configured one is not installed or running
+        return bool(keyring.get_keyring().priority >= 1)
+    except ImportError, AttributeError, ValueError, RuntimeError:  # the configured one is not installed or running
         return False
 
 
 def store_in_keyring(password: Secret, prefix: str) -> SecretReference:
     """An entry with another password is kept: another cluster file may refer to it. Raises OperatorError."""
-    keyring = load_keyring()
     names = (f"{prefix}-{number}" for number in itertools.count(1))
     try:
         name = next(name for name in names if keyring.get_password(APP_NAME, name) in (None, password.reveal()))

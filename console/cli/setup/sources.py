@@ -31,7 +31,7 @@ class BalancerConfigSource(Immutable, kw_only=True):
     """`[user@]host[:port]`; empty: this machine."""
 
     @classmethod
-    def parse(cls, text: str, plugin: str, number: int) -> "BalancerConfigSource":
+    def parse(cls, text: str, plugin: str, number: int) -> BalancerConfigSource:
         """`[NAME=]FILE` or `[NAME=]ssh://[user@]host[:port]/FILE`. Raises UsageError."""
         name, remote, rest = text.partition(f"{SHELL_PLUGIN}://")
         if not remote:

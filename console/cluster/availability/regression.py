@@ -73,7 +73,7 @@ class ServiceOutcomes(Immutable, kw_only=True):
                 for name in ("requests", "writes")
             }
             return cls(answers=answers, faults=dict.fromkeys(stored["faulty"], ""))
-        except (KeyError, TypeError, ValueError, msgspec.ValidationError):
+        except KeyError, TypeError, ValueError, msgspec.ValidationError:
             return None
 
 

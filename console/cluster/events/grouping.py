@@ -1,10 +1,7 @@
 """Changes as events for people: one event for each cause, however many changes it has."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -15,9 +12,7 @@ from console.cluster.events.kinds import (
     SIDE_EFFECT_EVENT_KINDS,
 )
 from console.cluster.text import join_names
-
-if TYPE_CHECKING:  # the first frame of the console does not wait for the modules of snapshots
-    from console.cluster.events.timeline_entry import TimelineEntry
+lazy from console.cluster.events.timeline_entry import TimelineEntry
 
 MAX_EVENTS = 500
 GROUPING_WINDOW_S = 10.0

@@ -73,7 +73,7 @@ class StoredEvent(Immutable, kw_only=True):
     """Of its activity."""
 
     @classmethod
-    def from_entry(cls, entry: TimelineEntry) -> "StoredEvent":
+    def from_entry(cls, entry: TimelineEntry) -> StoredEvent:
         shared = {name: getattr(entry, name) for name in cls.__struct_fields__ if name != "target"}
         return cls(**shared, target=entry.action_target)
 

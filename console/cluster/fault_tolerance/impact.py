@@ -76,7 +76,7 @@ class Impact(Immutable, kw_only=True):
     is_harmless: bool = False
     """It takes nothing away that works now."""
 
-    def is_worse_than(self, other: "Impact") -> bool:
+    def is_worse_than(self, other: Impact) -> bool:
         """Whether it deletes more than another impact, or has a worse grade or a further reason for it."""
         if self.deletes_more_than(other):
             return True
@@ -92,7 +92,7 @@ class Impact(Immutable, kw_only=True):
         has_no_spare_member = self.after.tolerated_losses == 0 < other.after.tolerated_losses
         return has_last_server or has_no_spare_member or (self.is_irreversible and not other.is_irreversible)
 
-    def deletes_more_than(self, other: "Impact") -> bool:
+    def deletes_more_than(self, other: Impact) -> bool:
         return not set(self.deleted) <= set(other.deleted)
 
 

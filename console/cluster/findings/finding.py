@@ -4,7 +4,7 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum, IntEnum, auto
 from functools import partial, wraps
-from typing import Literal, ParamSpec
+from typing import Literal
 
 from msgspec.structs import replace
 
@@ -12,7 +12,6 @@ from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.cluster.snapshot.repair import Repair
 from console.values.immutable import Immutable
 
-DetectorParams = ParamSpec("DetectorParams")
 DEFAULT_NEXT_STEP = "read the details of {subject}"
 DIAGNOSIS_FAILED_CODE = "diagnosis-failed"
 
@@ -153,7 +152,7 @@ FINDING_TYPES: dict[str, FindingType] = {}
 """By code; complete once `console.cluster.findings` has been imported."""
 
 
-def register_diagnosis(
+def register_diagnosis[**DetectorParams](
     code: str,
     *,
     title: str,

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
-from typing import Any, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -41,8 +41,6 @@ RATE_FIELD_DEFAULTS: dict[str, Any] = {
     "saturated": False,
 }
 """The fields that are set from a meter, with their values before that."""
-
-PartT = TypeVar("PartT", PoolMember, Route)
 
 
 class _BalancerMeters:
@@ -238,7 +236,9 @@ def _find_usual_response_ms(servers: Sequence[tuple[PoolMember, TrafficMeter]]) 
     return select_lower_quartile(times) if times else 0.0
 
 
-def _apply_meter(part: PartT, meter: TrafficMeter, at_s: float, probe_shares: dict[str, float]) -> PartT:
+def _apply_meter[PartT: (PoolMember, Route)](
+    part: PartT, meter: TrafficMeter, at_s: float, probe_shares: dict[str, float]
+) -> PartT:
     """The rates are those of clients. Faults are judged with the probes, which show a failing server as well."""
     saturated = meter.check_saturation(part, at_s)
     values = RATE_FIELD_DEFAULTS | {"saturated": bool(saturated)}

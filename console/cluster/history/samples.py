@@ -3,7 +3,6 @@
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from statistics import median
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -77,9 +76,6 @@ class Sample(Immutable, kw_only=True):
     balancers: tuple[BalancerSample, ...] = ()
     members: tuple[MemberSample, ...] = ()
     nodes: tuple[NodeSample, ...] = ()
-
-
-SampleT = TypeVar("SampleT")
 
 
 class History:
@@ -160,7 +156,7 @@ def make_sample(snapshot: Snapshot, at_s: float, before: Sample | None = None) -
     )
 
 
-def _reuse_equal(before: Sequence[SampleT], after: Sequence[SampleT]) -> tuple[SampleT, ...]:
+def _reuse_equal[SampleT](before: Sequence[SampleT], after: Sequence[SampleT]) -> tuple[SampleT, ...]:
     """The parts of `after`, each replaced by the object at the same index of `before` if the two are equal."""
     if len(before) != len(after):
         return tuple(after)

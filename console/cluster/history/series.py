@@ -36,7 +36,7 @@ class _Metric(Immutable):
     unit: str
     read: Callable[[Any], float | None]
     maximum: float | None = None
-    fallback: "_Metric | None" = None
+    fallback: _Metric | None = None
     """Shown in its place if it has no value in the whole chart."""
     needs_counters: bool = False
     counts_failures: bool = False

@@ -18,16 +18,14 @@ Example: pw1, pw1-app and pw1-db have `ssh = "pw1"`, so they are on the machine 
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from console.cluster.identity.address import is_ip, is_loopback, is_simulated_host, normalize_host, split
 from console.cluster.identity.machines import Machine
 from console.cluster.layout import Layout, NodeLine, ServiceIdentity
-
-if TYPE_CHECKING:  # the first frame reads the cluster file, and must not wait for the snapshot's modules
-    from console.cluster.views import HostView
+lazy from console.cluster.views import HostView
 
 DEFAULT_SSH_PORT = 22
 
@@ -68,7 +66,7 @@ class MachineTracker:
         self._services = identity_by_node
         self._result = None
 
-    def add_machines(self, layout: Layout, hosts: Collection["HostView"]) -> Layout:
+    def add_machines(self, layout: Layout, hosts: Collection[HostView]) -> Layout:
         """The same object as before, unless the layout is new or more is known about its machines."""
         if layout is not self._layout:
             self._switch_layout(layout)

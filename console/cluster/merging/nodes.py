@@ -43,7 +43,7 @@ class NodeMerger:
             seen = hosts.get(config.name), services.get(config.name), sizes.get(config.name)
             cached, node = self._cache.get(config.name, (None, None))
             fresh = not any(observed and observed.is_stale(now_s, limit_s) for observed in seen)
-            if node is None or cached is None or not fresh or not all(map(is_, cached, seen)):
+            if node is None or cached is None or not fresh or not all(map(is_, cached, seen, strict=True)):
                 node = _merge_node(config, seen, hosted[config.name], now_s, limit_s)
                 if fresh:
                     self._cache[config.name] = seen, node

@@ -186,7 +186,7 @@ class ObservationStore:
         self._findings.adopt_election(recorded, self.get_recent_snapshot(now_s))
         self._diagnosed = None
 
-    def switch_layout(self, first_read: "ObservationStore") -> None:
+    def switch_layout(self, first_read: ObservationStore) -> None:
         """Continue with the layout and the sources of another store; history and rates are kept."""
         unchanged = {node.name for node in {*self.layout.nodes} & {*first_read.layout.nodes}}
         self._latest.merge_after_layout_change(first_read._latest, unchanged)

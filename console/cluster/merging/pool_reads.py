@@ -35,7 +35,9 @@ class PoolReadMerger:
 
     def _add_rates(self, before: BalancerView | None, view: BalancerView, at_s: float) -> BalancerView:
         if before is not None and self._can_skip_metering(before, view, at_s):
-            servers = tuple(entry for entry in map(_reuse_entry, before.servers, view.servers) if entry is not None)
+            servers = tuple(
+                entry for entry in map(_reuse_entry, before.servers, view.servers, strict=True) if entry is not None
+            )
             if len(servers) == len(view.servers):
                 measured = self._rates.add_rates(view, at_s, with_servers=False)
                 return replace(sanitize(measured), servers=servers)

@@ -22,7 +22,7 @@ MAJORITY_WRITES = "majority writes"
 
 
 @cache_by_identity
-def read_site(snapshot: Snapshot) -> "Site":
+def read_site(snapshot: Snapshot) -> Site:
     return Site(snapshot)
 
 
@@ -33,7 +33,7 @@ class Site:
         self.snapshot = snapshot
         self._quorums: dict[tuple[State, ...], Quorum] = {}
 
-    def serve(self, world: World) -> "Service":
+    def serve(self, world: World) -> Service:
         """What clients get in this world."""
         return Service(self, world)
 

@@ -101,19 +101,19 @@ class InspectionRequest(Immutable):
     """With the topic STOP: only what the node needs to join in this role is read."""
 
     @classmethod
-    def for_database_access(cls, query: AccessQuery | None = None) -> "InspectionRequest":
+    def for_database_access(cls, query: AccessQuery | None = None) -> InspectionRequest:
         return cls(InspectionTopic.STOP, "", access_query=query or AccessQuery())
 
     @classmethod
-    def for_joining(cls, role: str, node: str) -> "InspectionRequest":
+    def for_joining(cls, role: str, node: str) -> InspectionRequest:
         return cls(InspectionTopic.STOP, node, joining_role=role)
 
     @classmethod
-    def for_host_test(cls, test: HostTest, node: str) -> "InspectionRequest":
+    def for_host_test(cls, test: HostTest, node: str) -> InspectionRequest:
         return cls(InspectionTopic.STOP, node, host_test=test)
 
     @property
-    def parts(self) -> tuple["InspectionRequest", ...]:
+    def parts(self) -> tuple[InspectionRequest, ...]:
         """The requests that have its facts, if it combines several."""
         if self.includes_stop:
             return replace(self, includes_stop=False), InspectionRequest(InspectionTopic.STOP, self.member)

@@ -29,7 +29,7 @@ class Size(Immutable, kw_only=True):
         """The values that are not None, by name."""
         return {name: value for name in Size.__struct_fields__ if (value := getattr(self, name)) is not None}
 
-    def only(self, named: "Size") -> "Size":
+    def only(self, named: Size) -> Size:
         """A copy with only the fields that are set in `named`."""
         return Size(**{name: getattr(self, name) for name in named.known})
 

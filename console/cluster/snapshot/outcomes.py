@@ -129,12 +129,12 @@ class Traffic(Immutable, kw_only=True):
             case Symptom.REFUSALS:
                 return self.refused
 
-    def __add__(self, other: "Traffic") -> "Traffic":
+    def __add__(self, other: Traffic) -> Traffic:
         return add_up((self, other))
 
-    def __sub__(self, earlier: "Traffic") -> "Traffic":
+    def __sub__(self, earlier: Traffic) -> Traffic:
         """What was counted since an earlier total; the times of waiting are not known from totals."""
-        differences = map(sub, _get_sums(self), _get_sums(earlier))
+        differences = map(sub, _get_sums(self), _get_sums(earlier), strict=True)
         counts: dict[str, Any] = {name: max(0, value) for name, value in zip(SUMMED_FIELDS, differences, strict=True)}
         return Traffic(**counts)
 

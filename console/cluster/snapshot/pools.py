@@ -43,7 +43,7 @@ class SavedState(Immutable, kw_only=True):
             return f"it lasts only if the site saves it in {self.path} first"
         return self.problem or {Admin.DRAIN: self.refuses_drain, Admin.MAINT: self.refuses_maint}.get(admin, "")
 
-    def predict_save(self, admin: Admin) -> "SavedState":
+    def predict_save(self, admin: Admin) -> SavedState:
         """The file after this console has set that state."""
         if self.is_foreign or self.problem:
             return self
@@ -448,7 +448,7 @@ def reuse_unchanged_entries(before: tuple[PoolMember, ...], entries: Sequence[Po
     """The new entries of a server; if they equal the previous ones, their cached state is kept."""
     if not isinstance(before, ServerPoolEntries) or len(before) != len(entries):
         return ServerPoolEntries(entries)
-    if all(map(is_, before, entries)):
+    if all(map(is_, before, entries, strict=True)):
         return before
     after = ServerPoolEntries(entries)
     if "state_key" in vars(before) and after == before:

@@ -84,7 +84,7 @@ class Connections(Immutable, kw_only=True):
     is_exhausted: bool
 
     @classmethod
-    def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
+    def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> Connections:
         """Compute the level from the numbers; a client needs two connections, one of them to monitor the member."""
         is_near_limit = used >= CONNECTION_WARNING_RATIO * limit
         is_exhausted = is_near_limit and (rejects or limit - used < 2)

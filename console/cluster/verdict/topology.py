@@ -1,7 +1,6 @@
 """The path of a request, the impact of losing each failure domain, and conflicting reports about one node."""
 
 from collections.abc import Iterator
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -18,7 +17,6 @@ from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member,
 from console.cluster.text import format_grouped_by_value, join_names, pluralize
 from console.values.immutable import Immutable
 
-ClusterComponentT = TypeVar("ClusterComponentT", Balancer, AppServer, Member)
 DOMAIN_FAILURE_DESCRIPTIONS = {
     (True, True): "service and writes continue",
     (True, False): "writes stop",
@@ -57,7 +55,9 @@ def list_failure_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
     return tuple(_assess_domain(snapshot, name) for name in names)
 
 
-def sort_by_domain(parts: tuple[ClusterComponentT, ...]) -> list[ClusterComponentT]:
+def sort_by_domain[ClusterComponentT: (Balancer, AppServer, Member)](
+    parts: tuple[ClusterComponentT, ...],
+) -> list[ClusterComponentT]:
     return sorted(parts, key=lambda part: (not part.domain, part.domain))
 
 

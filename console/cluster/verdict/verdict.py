@@ -80,7 +80,7 @@ class Verdict(Immutable):
         """The first read has not ended yet."""
         return self.condition is Condition.READING
 
-    def outlasts(self, newer: "Verdict", age: timedelta) -> bool:
+    def outlasts(self, newer: Verdict, age: timedelta) -> bool:
         """Whether a screen keeps it: at the end of an outage, the rates mix its errors with the first successes."""
         is_ending = self.condition is Condition.NOT_SERVING and newer.condition is Condition.CRITICAL
         return is_ending and 0 < age.total_seconds() < RATE_WINDOW_S

@@ -1,11 +1,9 @@
 """Declares a protocol as an optional capability of plugins."""
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from console.values.immutable import Immutable
 
-ProtocolT = TypeVar("ProtocolT")
 UNSUPPORTED_REASON = "its plugin does not support it"
 
 
@@ -25,7 +23,7 @@ CAPABILITIES: dict[type, Capability] = {}
 """By protocol."""
 
 
-def register_capability(
+def register_capability[ProtocolT](
     name: str, *ports: str, task: str = "", backend_field: str = ""
 ) -> Callable[[type[ProtocolT]], type[ProtocolT]]:
     """Register the decorated protocol; see `Capability`."""

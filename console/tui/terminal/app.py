@@ -59,7 +59,7 @@ RETURN_PROMPT = "\r\nPress Enter to return to Watchkeeper.\r\n"
 class NonBlockingDriver(LinuxDriver):
     """A driver that does not block when the terminal stalls; textual's own would also block a running change."""
 
-    _app: "TerminalApp"
+    _app: TerminalApp
     _framebuffer: FrameBuffer | None = None
     """What the terminal shows; None if unknown."""
     _terminal_settings: list[Any] | None = None
@@ -198,7 +198,7 @@ class TerminalApp(App[int]):
     async def _process_messages(self, *arguments: Any, **options: Any) -> None:
         """Schedule tasks as commands and tests do: a new task starts when its creator waits.
 
-        From Python 3.12 on, Textual would start each task at once, so that a worker ran before the one that it
+        Textual would start each task at once, so that a worker ran before the one that it
         replaces has ended.
         """
         asyncio.get_running_loop().set_task_factory(None)

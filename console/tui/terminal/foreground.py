@@ -46,7 +46,7 @@ async def wait_for_enter() -> None:
 
 
 @contextmanager
-def _start_in_foreground(argv: Sequence[str], settings: list[Any]) -> Iterator["subprocess.Popen[bytes]"]:
+def _start_in_foreground(argv: Sequence[str], settings: list[Any]) -> Iterator[subprocess.Popen[bytes]]:
     characters = list(settings[tty.CC])
     characters[termios.VSUSP] = os.fpathconf(STDIN, "PC_VDISABLE")
     with suppress(termios.error):

@@ -55,7 +55,7 @@ class CharacterSet(Immutable):
     @classmethod
     def from_environment(
         cls, environment: Mapping[str, str], coerced: bool = bool(sys.flags.utf8_mode)
-    ) -> "CharacterSet":
+    ) -> CharacterSet:
         """The character set according to the environment: ASCII if the locale is not UTF-8 (POSIX, 8.2).
 
         `coerced` means that Python found the locale C, and may have set LC_CTYPE itself (PEP 538).

@@ -82,7 +82,7 @@ def draw_plot(series: Series, now_s: float, width: int, height: int) -> list[lis
         blocks = [BLOCKS[max(0, min(8, count - 8 * row))] for count in eighths]
         level_styles = map(_get_level_style, shares) if height == 1 else [_get_level_style(row / (height - 1))] * width
         colours = (special or level for special, level in zip(special_styles, level_styles, strict=True))
-        lines.append(_join_equal_styles(list(map(Cell, blocks, colours))))
+        lines.append(_join_equal_styles(list(map(Cell, blocks, colours, strict=True))))
     return lines
 
 

@@ -50,7 +50,7 @@ class TextBlock(Widget):
         self._width = 0
         """The width of the current lines, in columns."""
 
-    def render(self) -> "LazyVisual":
+    def render(self) -> LazyVisual:
         """A visual that requests the lines when its width is known."""
         return LazyVisual(self.get_content)
 

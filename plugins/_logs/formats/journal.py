@@ -30,7 +30,7 @@ def list_journal_lines(text: str, source: str) -> Iterator[Line]:
             program = "kernel" if fields.get("_TRANSPORT") == "kernel" else _decode(fields.get("SYSLOG_IDENTIFIER"))
             level = LEVEL_BY_PRIORITY[int(_decode(fields.get("PRIORITY")) or 6)]
             process = _decode(fields.get("_PID"))
-        except (ValueError, LookupError, TypeError, OverflowError, RecursionError):
+        except ValueError, LookupError, TypeError, OverflowError, RecursionError:
             continue
         if at.year in PLAUSIBLE_YEARS:
             yield Line(message.rstrip(), name_source(program) or source, at, level, process)

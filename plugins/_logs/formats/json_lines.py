@@ -21,7 +21,7 @@ def decode(text: str) -> dict[str, Any]:
     """The fields; of a line that was cut, only a message at its beginning."""
     try:
         return dict(json.loads(text)) if text.startswith("{") else {}
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         found = CUT_MESSAGE_PATTERN.match(text)
         return {"message": found[1]} if found else {}
 
@@ -69,7 +69,7 @@ def _is_closed(text: str) -> bool:
         return False
     try:
         json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return False
     return True
 

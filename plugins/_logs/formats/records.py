@@ -23,7 +23,7 @@ class Line(Immutable):
 class Record:
     """The lines that a program has written at once."""
 
-    format: "Format"
+    format: Format
     head: re.Match[str]
     first: Line
     lines: list[str]

@@ -61,5 +61,5 @@ class HostClock:
             return UTC
         try:
             return ZoneInfo(name) if name else self._zone
-        except (KeyError, ValueError, OSError):
+        except KeyError, ValueError, OSError:
             return self._zone

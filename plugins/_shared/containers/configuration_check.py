@@ -99,7 +99,7 @@ class ContainerTest(api.Immutable, kw_only=True):
             rule = replace(rule, missing=f'{missing}, so plans say "not checked"', missing_fix=fix)
         return (*others, rule)
 
-    def _make_rule_test(self) -> "ContainerTest":
+    def _make_rule_test(self) -> ContainerTest:
         return replace(self, arguments=self.rule_arguments, rule_arguments=())
 
     async def _judge_failure(

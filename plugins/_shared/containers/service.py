@@ -270,7 +270,7 @@ async def inspect_container(commands: CommandRunner, program: str, name: str) ->
     text = await commands.read(await make_inspect_argv(commands, program, name), privileged=True)
     try:
         decoded = msgspec.json.decode(text.encode())
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         raise ReadError(f"{program} on {commands.host_label} printed no JSON: {text[:60]!r}") from None
     # Without `--format`, and in podman 4, it is a list with one element.
     document: Any = decoded[0] if isinstance(decoded, list) and decoded else decoded

@@ -31,5 +31,5 @@ def parse_time(text: str) -> float:
     """The seconds of an ISO time with a zone; 0 for anything else, which is before every period."""
     try:
         return max(0.0, datetime.fromisoformat(text).timestamp())
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0.0

@@ -2,11 +2,10 @@
 
 import re
 from collections.abc import Sequence
-from typing import ClassVar, Generic, Protocol, TypeVar
+from typing import ClassVar, Protocol
 
 from console.api import Completed, Immutable, Refused, ShellError, parse_digits
 
-ValueT = TypeVar("ValueT")
 LASTING_MAX_AGE_S = 600.0
 """For facts that change only with a new login or a new package."""
 SYSTEM_PATH = 'PATH="$PATH:/usr/sbin:/sbin"'
@@ -17,7 +16,7 @@ class ReadError(Refused, ShellError):
     """A value could not be read; the message has the reason. Ports that may raise either base can let it pass."""
 
 
-class Fact(Immutable, Generic[ValueT]):
+class Fact[ValueT](Immutable):
     """The fields of a subclass are the arguments of its command, which must change nothing."""
 
     needs_root: ClassVar[bool] = False
@@ -45,7 +44,7 @@ class AsksSudo(Protocol):
 class FactReader(AsksSudo, Protocol):
     """One host. Its methods raise ReadError."""
 
-    async def read_fact(self, fact: Fact[ValueT]) -> ValueT: ...
+    async def read_fact[ValueT](self, fact: Fact[ValueT]) -> ValueT: ...
 
 
 class LoginName(Fact[str]):

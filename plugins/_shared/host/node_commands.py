@@ -30,7 +30,7 @@ from console.api import (
     send_read,
 )
 from plugins._shared.host import sudo
-from plugins._shared.host.facts import Fact, LoginName, ReadError, ValueT
+from plugins._shared.host.facts import Fact, LoginName, ReadError
 from plugins._shared.host.output import MAX_EXCERPT_LENGTH, TRUNCATION_MARK, describe_failure
 from plugins._shared.host.sudo import SudoCommand
 
@@ -82,7 +82,7 @@ class CommandRunner:
         runner._watched_paths = (path,) if path.startswith("/") else ()
         return runner
 
-    async def read_fact(self, fact: Fact[ValueT]) -> ValueT:
+    async def read_fact[ValueT](self, fact: Fact[ValueT]) -> ValueT:
         """Raises ReadError if its command hangs, fails, or prints too much or something unexpected."""
         command = replace(self.make_command(fact.make_argv(), privileged=fact.needs_root), max_age_s=fact.max_age_s)
         result = await self._read_completely(command, None if fact.may_fail else (0,))

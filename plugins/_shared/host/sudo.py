@@ -144,7 +144,7 @@ def _matches_pattern(text: str, pattern: str) -> bool:
     if pattern.startswith("^") and pattern.endswith("$"):
         try:
             return re.fullmatch(pattern, text) is not None
-        except (re.error, RecursionError, OverflowError):  # a POSIX expression that Python cannot compile
+        except re.error, RecursionError, OverflowError:  # a POSIX expression that Python cannot compile
             return False
     wildcards = ESCAPE_PATTERN.sub(lambda match: f"[{match[1]}]" if match[1] in "*?[" else match[1], pattern)
     return fnmatchcase(text, wildcards)
@@ -242,7 +242,7 @@ class SudoCommand(Immutable):
     is_opt_in: bool = False
 
     @classmethod
-    def with_number_wildcards(cls, argv: Sequence[str]) -> "SudoCommand":
+    def with_number_wildcards(cls, argv: Sequence[str]) -> SudoCommand:
         """This command, with any numbers in the place of its own."""
         patterns = (NUMBER_PATTERN if re.fullmatch(NUMBER_PATTERN, arg) else escape_regex(arg) for arg in argv[1:])
         return cls(argv, " ".join(patterns))

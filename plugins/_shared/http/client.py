@@ -64,7 +64,7 @@ class Client:
         """The answer with any status; `content` is passed to `httpx.Request`. Raises RequestError."""
         try:
             request = httpx.Request(method, url, headers={**self._headers, **headers}, **content)
-        except (httpx.InvalidURL, ValueError):
+        except httpx.InvalidURL, ValueError:
             raise RequestError(f"invalid URL {url.partition('?')[0]}", Health.UNKNOWN, sent=False) from None
         port = request.url.port or (443 if request.url.scheme == "https" else 80)
         async with fail_request_on_tunnel_loss(self._tunnel, request.url.host, port):

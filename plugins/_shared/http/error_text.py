@@ -22,7 +22,7 @@ def find_error_text(response: Response, secrets: Collection[str]) -> str:
         return mask_log_text(body, secrets).partition("\n")[0].removesuffix("\\r")
     try:
         return "; ".join(list_error_texts(json.loads(body), secrets, is_error=False))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ""
 
 

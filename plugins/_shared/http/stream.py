@@ -64,7 +64,7 @@ async def send_request(
         writer.write(data)
         response = await _read_response(reader, read)
         return replace(response, certificate_expires_at=expires_at, latency_ms=(time.monotonic() - started_s) * 1000)
-    except (IncompleteReadError, ValueError):
+    except IncompleteReadError, ValueError:
         raise RequestError("not an HTTP answer") from None
     finally:
         writer.close()
@@ -100,7 +100,7 @@ async def _read_error_body(reader: StreamReader, headers: Mapping[str, str]) -> 
     try:
         async with timeout(ERROR_BODY_TIMEOUT_S):
             return await _read_body(reader, headers)
-    except (OSError, IncompleteReadError, ValueError):
+    except OSError, IncompleteReadError, ValueError:
         return b""
 
 

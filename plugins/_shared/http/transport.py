@@ -23,7 +23,7 @@ class _Backend(httpcore.AsyncNetworkBackend):
     def __init__(self, tunnel: Tunnel) -> None:
         self._tunnel = tunnel
 
-    async def connect_tcp(self, host: str, port: int, *_: Any, **__: Any) -> "_Stream":
+    async def connect_tcp(self, host: str, port: int, *_: Any, **__: Any) -> _Stream:
         try:
             return _Stream(*await open_connection(host, port, tunnel=self._tunnel))
         except OSError as error:
@@ -50,7 +50,7 @@ class _Stream(httpcore.AsyncNetworkStream):
 
     async def start_tls(
         self, ssl_context: ssl.SSLContext, server_hostname: str | None = None, timeout: float | None = None
-    ) -> "_Stream":
+    ) -> _Stream:
         try:
             await self._writer.start_tls(ssl_context, server_hostname=server_hostname)
         except OSError as error:

@@ -3,10 +3,9 @@
 from collections.abc import Sequence
 
 from console.api import Clue, Context
+lazy from plugins.linux.clues import host
 
 
 async def read_host_clues(context: Context, node: str, period_s: float, paths: Sequence[str] = ()) -> list[Clue]:
     """With one command and without sudo. `paths` are those of the application. Raises ReadError."""
-    from plugins.linux.clues import host  # noqa: PLC0415
-
     return host.list_clues(await host.read_report(context, node, period_s, paths))

@@ -9,7 +9,7 @@ import pymongo
 from pymongo.errors import OperationFailure
 
 from console import api
-from plugins.mongodb.client import Client, ClientOptions, ResultT
+from plugins.mongodb.client import Client, ClientOptions
 from plugins.mongodb.configuration import Document
 from plugins.mongodb.documents import get_process_id
 from plugins.mongodb.errors import (
@@ -114,7 +114,7 @@ class MemberAccess:
         except DRIVER_ERRORS as error:
             raise api.Refused(_describe_error(error)) from None
 
-    async def query_as_monitor(
+    async def query_as_monitor[ResultT](
         self, member: str, read: Callable[[Client], Coroutine[Any, Any, ResultT]], privilege: str
     ) -> ResultT:
         """Read over the open connections of the monitoring user: frequent logins would fill the member's log."""

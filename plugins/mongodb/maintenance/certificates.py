@@ -150,7 +150,7 @@ def _is_trusted(chain: Certificates, authorities: Certificates) -> bool:
         policy = verification.PolicyBuilder().store(verification.Store(list(authorities)))
         verifier = policy.extension_policies(ca_policy=of_authority, ee_policy=lenient).build_client_verifier()
         verifier.verify(chain[0], list(chain[1:]))
-    except (verification.VerificationError, ValueError):
+    except verification.VerificationError, ValueError:
         return False
     return True
 

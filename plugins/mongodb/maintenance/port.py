@@ -2,7 +2,6 @@
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -16,9 +15,14 @@ from .data_directory import OLD_DATA_DIR_NAME, inspect_data_directory, inspect_u
 from .old_data import OldDataFinder
 from .process import MongodProcess, read_process
 from .running import RunningOperationsMixin
-
-if TYPE_CHECKING:
-    from .config_text import StoredSetting
+lazy from .certificates import fetch_certificate, inspect_certificates
+lazy from .config_text import StoredSetting
+lazy from .configuration_check import verify_configuration
+lazy from .new_member.comparison import compare_with_members
+lazy from .next_start.membership import read_membership
+lazy from .next_start.permissions import list_test_permissions
+lazy from .next_start.unit import read_unit
+lazy from .stopped_member import find_next_data_path
 
 MIB = 2**20
 GIB = 2**30
@@ -67,10 +71,6 @@ class MaintenanceMixin(RunningOperationsMixin):
 
     async def verify_configuration(self, node: str) -> api.Verification | None:
         """None for a stopped member without a unit: nothing else has the arguments of its next start."""
-        from .configuration_check import verify_configuration
-        from .next_start.membership import read_membership
-        from .next_start.unit import read_unit
-
         units = next((line.service_units for line in self._access.context.lines if line.name == node), ())
         if not units and not self._access.may_be_running(node):
             return None
@@ -94,10 +94,6 @@ class MaintenanceMixin(RunningOperationsMixin):
         """None without a unit: nothing else has the arguments of a mongod that cannot be reached."""
         if member not in self._access.context.hosts or not (host := self._access.get_host(member)).units:
             return None
-        from .new_member.comparison import compare_with_members
-        from .next_start.membership import read_membership
-        from .next_start.unit import read_unit
-
         unit, membership = await api.run_together(
             read_unit(host, host.units), read_membership(self._access, member, self._uri.set_name, address)
         )
@@ -164,8 +160,6 @@ class MaintenanceMixin(RunningOperationsMixin):
         return format_command(ROTATE_CERTIFICATES_COMMAND, member)
 
     async def _list_test_permissions(self) -> list[api.Permission]:
-        from .next_start.permissions import list_test_permissions
-
         return await list_test_permissions(self._access.context)
 
     async def _read_process_before_stop(self, member: str) -> MongodProcess:
@@ -184,9 +178,6 @@ class MaintenanceMixin(RunningOperationsMixin):
             process = await self._access.read_process(member)
             facts = await inspect_data_directory(host, await host.find_data_path(process), process)
         else:
-            from .next_start.membership import read_membership
-            from .stopped_member import find_next_data_path
-
             membership = await read_membership(self._access, member, self._uri.set_name)
             facts = await inspect_unused_directory(host, await find_next_data_path(host, membership))
         timeout_s = PRIMARY_READ_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
@@ -233,10 +224,8 @@ class MaintenanceMixin(RunningOperationsMixin):
         except api.Refused as problem:
             return replace(facts, resize_problem=str(problem))
 
-    async def _open_setting(self, member: str, process: MongodProcess, name: str) -> "StoredSetting":
+    async def _open_setting(self, member: str, process: MongodProcess, name: str) -> StoredSetting:
         """The setting in the configuration file, if it applies at the next start. Raises Refused."""
-        from .config_text import StoredSetting
-
         if process.has_argument(flag := FLAG_BY_SETTING[name]):
             raise api.Refused(f"{flag} on the command line of its mongod overrides the file: remove it there")
         engine = process.get_option(WIREDTIGER_CONFIG_SECTION) or {}
@@ -245,8 +234,6 @@ class MaintenanceMixin(RunningOperationsMixin):
         return StoredSetting(await self._access.get_host(member).open_config(process), name)
 
     async def _inspect_certificate(self, member: str) -> api.CertificateInfo:
-        from .certificates import fetch_certificate, inspect_certificates
-
         access = self._access
         view = await self._access.read_member_view(member)
         async with access.open_new_monitoring_client(member) as client:

@@ -39,7 +39,7 @@ RESTART_RECORDS = 23
 """Of a restart that is done: confirmed, seven steps of three, finished."""
 
 
-WHOLE: dict[str, "Whole"] = {}
+WHOLE: dict[str, Whole] = {}
 """By action: to carry it out once is enough, the world and the journal are made anew from it."""
 
 

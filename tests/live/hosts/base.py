@@ -12,8 +12,6 @@ import platformdirs
 from console.lab import programs
 
 SUITE = "bookworm"
-PYTHON = "3.11"
-"""The Python version of that Debian release."""
 PACKAGES = (
     *("systemd", "systemd-sysv", "dbus", "openssh-server", "sudo", "iproute2", "nftables", "procps"),
     *("haproxy", "nginx-light", "python3", "libcurl4", "ca-certificates"),

@@ -49,7 +49,7 @@ class Lab:
         """The output of a command whatever its exit status; empty while the host is not up."""
         try:
             return machine.run(self.processes[name], argv).stdout.strip()
-        except (RuntimeError, subprocess.TimeoutExpired):
+        except RuntimeError, subprocess.TimeoutExpired:
             return ""
 
     def write(self, name: str, path: str, text: str) -> None:

@@ -57,7 +57,7 @@ class Process:
     """Since the boot, so that a step of the clock does not make it another process."""
 
     @classmethod
-    def of(cls, pid: int) -> "Process":
+    def of(cls, pid: int) -> Process:
         """The process that has this pid now."""
         return cls(pid, identify(pid).start_ticks)
 
@@ -129,7 +129,7 @@ def prepare(base: Path, folder: Path, name: str, tag: str, nspawn_options: Seque
     return in_namespaces(child, "sh")
 
 
-def in_namespaces(child: "subprocess.Popen[bytes]", program: str) -> Process:
+def in_namespaces(child: subprocess.Popen[bytes], program: str) -> Process:
     """The process, as soon as `unshare` has created its namespaces and run the program. Raises RuntimeError."""
     # Reap the process when it ends, so that a long test session collects no zombies.
     threading.Thread(target=child.wait, daemon=True).start()

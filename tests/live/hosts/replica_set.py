@@ -9,7 +9,7 @@ from tests.live.hosts.layout import Layout
 SET = "rs0"
 
 
-def client(layout: Layout, address: str, **options: Any) -> "pymongo.MongoClient[dict[str, Any]]":
+def client(layout: Layout, address: str, **options: Any) -> pymongo.MongoClient[dict[str, Any]]:
     """A client with all privileges: it logs in with the members' key file."""
     return pymongo.MongoClient(
         address,

@@ -34,7 +34,7 @@ class SingleHost(LocalShell):
         command = [*self.make_entry_command(), *user, *argv]
         return await super().run(command, timeout_s=timeout_s, stdin=stdin)
 
-    def on(self, host: str) -> "SingleHost":
+    def on(self, host: str) -> SingleHost:
         return self
 
     async def close(self) -> None:

@@ -33,7 +33,7 @@ class Authority:
         key: ec.EllipticCurvePrivateKey | None = None,
         *,
         is_simple: bool = False,
-        parent: "Authority | None" = None,
+        parent: Authority | None = None,
     ) -> None:
         """A simple authority has no key usage, like one from `openssl req -x509`. With a parent, it is intermediate."""
         self._folder = folder

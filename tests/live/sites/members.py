@@ -63,7 +63,7 @@ class Mongod:
         except PyMongoError:
             return {}
 
-    def _client(self, **login: Any) -> "pymongo.MongoClient[Document]":
+    def _client(self, **login: Any) -> pymongo.MongoClient[Document]:
         address = f"mongodb://{quote(str(self.socket), safe='')}/"
         return pymongo.MongoClient(address, directConnection=True, serverSelectionTimeoutMS=2000, **login)
 

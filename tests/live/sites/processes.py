@@ -9,10 +9,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 PATIENCE_S = 60.0
-T = TypeVar("T")
 
 SCRIPT = """#!/bin/sh
 # {name} state|start|stop|kill
@@ -68,7 +66,7 @@ def free_port(address: str = "127.0.0.1") -> int:
         return int(listener.getsockname()[1])
 
 
-def until(ask: Callable[[], T], met: Callable[[T], object], what: str) -> T:
+def until[T](ask: Callable[[], T], met: Callable[[T], object], what: str) -> T:
     """The first result that meets a condition."""
     ends_s = time.monotonic() + PATIENCE_S
     while not met(found := ask()):

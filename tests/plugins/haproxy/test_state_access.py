@@ -26,7 +26,7 @@ class FaultyHost(LocalShell):
     unreadable_path = ""
     input_limit: int | None = None
 
-    def on(self, host: str) -> "FaultyHost":
+    def on(self, host: str) -> FaultyHost:
         return self
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:

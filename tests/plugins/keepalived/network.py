@@ -54,7 +54,7 @@ class Host(LocalShell):
         path = "PATH=/etc/keepalived:/usr/sbin:/usr/bin"
         return await super().run([*enter, "env", path, *argv], timeout_s=timeout_s, stdin=stdin)
 
-    def on(self, host: str) -> "Host":
+    def on(self, host: str) -> Host:
         return self
 
     async def enter(self, script: str) -> None:

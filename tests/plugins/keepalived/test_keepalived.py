@@ -33,7 +33,7 @@ class Host(LocalShell):
         (self.folder / name).write_text(text)
         (self.folder / name).chmod(0o700)
 
-    def on(self, host: str) -> "Host":
+    def on(self, host: str) -> Host:
         return self
 
     async def run(self, argv: Sequence[str], **options: float) -> api.Completed:

@@ -18,21 +18,21 @@ SLIP_S = 0.02
 """Seconds for which a member reports a source that it then rejects."""
 
 
-def turns(mongod: "Mongod", source: str) -> None:
+def turns(mongod: Mongod, source: str) -> None:
     mongod.source = source
 
 
-def slips(mongod: "Mongod", source: str) -> None:
+def slips(mongod: Mongod, source: str) -> None:
     """On the first attempt no member is ahead of it."""
     mongod.source, mongod.lets_go_at_s = source, time.monotonic() + SLIP_S
     mongod.asked = turns
 
 
-def refuses(mongod: "Mongod", source: str) -> None:
+def refuses(mongod: Mongod, source: str) -> None:
     raise OperationFailure("I cannot reach the requested member", 6)
 
 
-def ignores(mongod: "Mongod", source: str) -> None:
+def ignores(mongod: Mongod, source: str) -> None:
     pass
 
 
@@ -42,11 +42,11 @@ class Mongod:
 
     name: str
     source: str = ""
-    asked: Callable[["Mongod", str], None] = turns
+    asked: Callable[[Mongod, str], None] = turns
     lets_go_at_s: float | None = None
     stands_until_s: float = 0.0
     dead: bool = False
-    set: "Set | None" = None
+    set: Set | None = None
 
     async def send(self, command: dict[str, Any]) -> dict[str, Any]:
         name, source = next(iter(command.items()))

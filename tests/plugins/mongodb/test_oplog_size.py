@@ -15,7 +15,7 @@ class LocalDatabase:
         self.has_oplog = has_oplog
         self.commands: list[str] = []
 
-    def __getitem__(self, collection: str) -> "LocalDatabase":
+    def __getitem__(self, collection: str) -> LocalDatabase:
         return self
 
     async def find_one(self, *_: object, sort: list[tuple[str, int]]) -> dict[str, Timestamp] | None:

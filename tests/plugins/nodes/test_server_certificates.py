@@ -62,7 +62,7 @@ class Server:
         for name, text in {"main": MAIN_FILES[program], SITE_FILE: site or SITES[program]}.items():
             (folder / name).write_text(text.replace("PORT", str(self.port)).replace("FOLDER", str(folder)))
 
-    def on(self, _: str) -> "Server":
+    def on(self, _: str) -> Server:
         return self
 
     async def run(self, argv: Sequence[str], **options: object) -> api.Completed:

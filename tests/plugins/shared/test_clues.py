@@ -48,7 +48,7 @@ class StartupShell(LocalShell):
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
         return await super().run(["sh", "-c", f'{self._startup}; "$@"', "sh", *argv], timeout_s=timeout_s, stdin=stdin)
 
-    def on(self, host: str) -> "StartupShell":
+    def on(self, host: str) -> StartupShell:
         return self
 
     async def close(self) -> None:

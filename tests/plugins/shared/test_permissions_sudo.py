@@ -151,7 +151,7 @@ class Root(LocalShell):
         self.ran.append([shutil.which(words[0], path=WITH_ROOTS) or words[0], *words[1:]])
         return await super().run(words, timeout_s=timeout_s, stdin=stdin)
 
-    def on(self, host: str) -> "Root":
+    def on(self, host: str) -> Root:
         return self
 
     async def close(self) -> None:

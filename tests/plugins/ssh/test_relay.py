@@ -6,7 +6,6 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -56,7 +55,7 @@ def open_site(network: Network, *sshd_lines: str, uses_relay: bool = True, max_s
 def site(network: Network, request: pytest.FixtureRequest) -> Iterator[Context]:
     if request.param == "python":
         (network.folder / "perl").symlink_to("/bin/false")
-        (network.folder / "python3").symlink_to(Path(sys.executable).resolve())
+        (network.folder / "python3").symlink_to("/usr/bin/python3")  # a server has an older one than the console
     with open_site(network) as context:
         yield context
 

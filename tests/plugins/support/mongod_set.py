@@ -37,7 +37,7 @@ class MongodSet:
 
     name: str
     ports: Sequence[int]
-    processes: Sequence["subprocess.Popen[bytes]"]
+    processes: Sequence[subprocess.Popen[bytes]]
     client: Callable[[int], Client]
 
     @property
@@ -124,7 +124,7 @@ def _answers(port: int, options: dict[str, Any]) -> bool:
 
 
 @contextmanager
-def _mongod(home: Path, port: int, more: Sequence[str]) -> "Iterator[subprocess.Popen[bytes]]":
+def _mongod(home: Path, port: int, more: Sequence[str]) -> Iterator[subprocess.Popen[bytes]]:
     data = home / str(port)
     data.mkdir()
     words = ("--dbpath", data, "--port", port, "--bind_ip", HOST, "--logpath", home / f"{port}.log", "--replSet", "rs0")

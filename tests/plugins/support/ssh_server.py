@@ -21,7 +21,7 @@ SSHServerProcess = asyncssh.SSHServerProcess
 class Door(asyncssh.SSHServer):
     """Accepts the client's key, and forwards to TCP ports and unix sockets."""
 
-    def __init__(self, server: "SSHServer") -> None:
+    def __init__(self, server: SSHServer) -> None:
         self._server = server
 
     def connection_made(self, conn: asyncssh.SSHServerConnection) -> None:
@@ -83,7 +83,7 @@ class SSHServer:
         """Host keys of other types."""
         self._listener: asyncssh.SSHAcceptor | None = None
 
-    async def start(self, client_key: asyncssh.SSHKey, port: int = 0) -> "SSHServer":
+    async def start(self, client_key: asyncssh.SSHKey, port: int = 0) -> SSHServer:
         own = self.key if self._authority is None else (self.key, self._certificate(self._authority))
         public = (self._lets_in or client_key).export_public_key().decode()
         authorized = f"cert-authority {public}" if self._lets_in else public

@@ -73,7 +73,7 @@ class UserShell(LocalShell):
         entry = ["unshare", "--mount", "sh", "-c", script, "sh", "env", "PATH=/usr/local/sbin:/usr/bin:/bin"]
         return await super().run([*entry, *argv], timeout_s=timeout_s, stdin=stdin)
 
-    def on(self, host: str) -> "UserShell":
+    def on(self, host: str) -> UserShell:
         return self
 
     async def close(self) -> None:

@@ -23,7 +23,7 @@ class ExternalBalancer(Balancer):
     since_check_s: float = 0.0
 
     @classmethod
-    def build(cls, site: Site) -> "ExternalBalancer":
+    def build(cls, site: Site) -> ExternalBalancer:
         machine = Machine(EXTERNAL_NAME, "198.51.100.1")
         node = Node(EXTERNAL_NAME, "balancer", machine.ip, Process("proxy", machine))
         lines = {("app", server): Line() for server in site.list_nodes("app")}

@@ -81,7 +81,7 @@ class ReplicaSet:
     write_wait_s: float = 0.0
 
     @classmethod
-    def build(cls, site: Site, nodes: list[Node]) -> "ReplicaSet":
+    def build(cls, site: Site, nodes: list[Node]) -> ReplicaSet:
         settings = dict.fromkeys(site.list_nodes("member"), Settings()) | SPECIAL_SETTINGS.get(site.members, {})
         members = {node.name: Member(node, settings.get(node.name)) for node in nodes}
         return cls(members, leader=members["db1"])

@@ -48,7 +48,7 @@ class World:
         self.address = VirtualAddress(balancers, site.preempts, balancers[0])
         self.tick()
 
-    def copy(self) -> "World":
+    def copy(self) -> World:
         return pickle.loads(pickle.dumps(self))
 
     def list_nodes(self, role: Role) -> list[Node]:

@@ -76,11 +76,11 @@ class NodeComponents(Immutable, kw_only=True):
     """It is in the configuration of the replica set, also without a vote."""
     failover: FailoverStatus | None = None
     """Set if it is a load balancer."""
-    peers: tuple["NodeComponents", ...] = ()
+    peers: tuple[NodeComponents, ...] = ()
     """The other nodes that its service runs, unless they are stopped."""
 
     @property
-    def with_peers(self) -> list["NodeComponents"]:
+    def with_peers(self) -> list[NodeComponents]:
         """In the order in which they leave and return: a load balancer must run while its servers are changed."""
         return sorted((self, *self.peers), key=lambda each: (each.failover is not None, each.app_server is None))
 

@@ -18,7 +18,7 @@ class LineEdit(Immutable, tag="Rewrite"):
     after: str | None
 
     @property
-    def inverse(self) -> "LineEdit":
+    def inverse(self) -> LineEdit:
         """The edit that restores the previous line."""
         return LineEdit(self.location, self.after, self.before)
 

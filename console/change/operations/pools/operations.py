@@ -340,7 +340,7 @@ def update_pool_members(
     def update(server: AppServer) -> AppServer:
         pools = (change(BackendServer(pool.balancer, pool.backend, pool.server), pool) for pool in server.entries)
         entries = [pool for pool in pools if pool is not None]
-        is_unchanged = len(entries) == len(server.entries) and all(map(is_, entries, server.entries))
+        is_unchanged = len(entries) == len(server.entries) and all(map(is_, entries, server.entries, strict=True))
         return server if is_unchanged else replace(server, entries=tuple(entries))
 
     return replace(snapshot, app_servers=tuple(map(update, snapshot.app_servers)))

@@ -94,7 +94,7 @@ async def _is_resolved_here(host: Host) -> bool:
     try:
         async with asyncio.timeout(RESOLVE_TIMEOUT_S):
             results = await asyncio.get_running_loop().getaddrinfo(host.address, None)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
     return any(address[0] in host.ips for *_, address in results)
 

@@ -5,7 +5,6 @@ import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -24,7 +23,6 @@ from console.ports.protocols.written import Inventory, ReadsInventory, WrittenSe
 from console.ports.sudo_passwords import SudoPasswords
 from console.system.tasks import run_together
 
-ResultT = TypeVar("ResultT")
 DESTINATION_PATTERN = re.compile(r"(\w[\w.+@-]*@)?(\[[\w.:%]+\]|\w[\w.:-]*)(:\d{1,5})?", re.ASCII)
 SUFFIX_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
 MAX_PARALLEL_LOGINS = 8
@@ -87,7 +85,7 @@ class Site:
         async with self.open_shells() as shells:
             yield Context(name="shell", shells=shells).tunnel
 
-    async def read(self, host: Host, read: Callable[[Shell], Awaitable[ResultT]], default: ResultT) -> ResultT:
+    async def read[ResultT](self, host: Host, read: Callable[[Shell], Awaitable[ResultT]], default: ResultT) -> ResultT:
         """The default if the host cannot be read; a note then says so."""
         if host.machine:
             try:

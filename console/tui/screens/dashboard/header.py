@@ -1,28 +1,24 @@
 """What the dashboard adds to the header and below the verdict: the pause, what is running, and the recent incident."""
 
-from typing import TYPE_CHECKING
-
 from textual.content import Content
 
 from console.presentation.incidents import describe_recent_incident
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_line, make_key_hint
-
-if TYPE_CHECKING:
-    from console.tui.runbook_driver import RunbookDriver
+lazy from console.tui.runbook_driver import RunbookDriver
 
 INCIDENT_INDENT = "   "
 
 
-def list_header_notes(feed: SnapshotFeed, driver: "RunbookDriver | None") -> list[Cell]:
+def list_header_notes(feed: SnapshotFeed, driver: RunbookDriver | None) -> list[Cell]:
     if not feed.paused:
         return _describe_activity(feed, driver)
     pause = Cell(f" PAUSED {feed.paused_for_s:.0f} s ", styles.ALERT)
     return [Cell("  "), pause, Cell(" Z resumes", styles.WARNING), *_describe_activity(feed, driver)]
 
 
-def _describe_activity(feed: SnapshotFeed, driver: "RunbookDriver | None") -> list[Cell]:
+def _describe_activity(feed: SnapshotFeed, driver: RunbookDriver | None) -> list[Cell]:
     """The runbook or the change that is running, here or in another console."""
     run = feed.current_run
     if driver and driver.is_active:
@@ -37,7 +33,7 @@ def _describe_activity(feed: SnapshotFeed, driver: "RunbookDriver | None") -> li
     return [Cell(f"  ▲ {len(notices)} unfinished ({', '.join(keys)})", styles.WARNING)] if notices else []
 
 
-def _describe_runbook(driver: "RunbookDriver") -> list[Cell]:
+def _describe_runbook(driver: RunbookDriver) -> list[Cell]:
     """The state of the runbook, then its stage, which is cut where there is no room."""
     title = driver.task.label if driver.task is not None else driver.title
     if driver.run is not None and driver.run.paused:

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from textual.containers import Container
 from textual.content import Content
@@ -50,10 +49,8 @@ from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.panel import Panel, PanelContent
 from console.tui.widgets.styled_text import Cell, draw_line, make_key_hint
 from console.tui.widgets.table import CHANGE_LEGEND, Table
-
-if TYPE_CHECKING:
-    from console.tui.runbook_driver import RunbookDriver
-    from console.tui.screens.dashboard.history import RecentHistory
+lazy from console.tui.runbook_driver import RunbookDriver
+lazy from console.tui.screens.dashboard.history import RecentHistory
 
 
 class DashboardParts:

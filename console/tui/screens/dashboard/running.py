@@ -1,7 +1,6 @@
 """The panel NOW, which exists only while something runs or is unfinished."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from textual.content import Content
 
@@ -12,17 +11,15 @@ from console.tui.widgets import styles
 from console.tui.widgets.chart import draw_bar
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph, draw_warning, format_duration
-
-if TYPE_CHECKING:
-    from console.change.engine.run import Run
-    from console.tui.runbook_driver import RunbookDriver
+lazy from console.change.engine.run import Run
+lazy from console.tui.runbook_driver import RunbookDriver
 
 PROGRESS_BAR_WIDTH = 12
 DRAIN_RATE_WINDOW_S = 60.0
 """The estimate uses the rate of this period."""
 
 
-def _draw_current_run(feed: SnapshotFeed, driver: "RunbookDriver | None", width: int) -> list[Content]:
+def _draw_current_run(feed: SnapshotFeed, driver: RunbookDriver | None, width: int) -> list[Content]:
     """The runbook, and the changes of this console and of others."""
     lines = []
     if driver and driver.is_active:
@@ -41,7 +38,7 @@ def _draw_current_run(feed: SnapshotFeed, driver: "RunbookDriver | None", width:
     return lines
 
 
-def _draw_progress(feed: SnapshotFeed, run: "Run", width: int) -> list[Content]:
+def _draw_progress(feed: SnapshotFeed, run: Run, width: int) -> list[Content]:
     """Its title, the current step with a bar, its newest event, and the sessions that are left."""
     total = len(run.plan.steps)
     needs_answer = bool(run.events and run.events[-1].choices)
@@ -82,7 +79,7 @@ def estimate_drain_time_s(samples: Sequence[Sample], server: str) -> float | Non
     return now * (now_s - began_s) / (before - now) if before > now else None
 
 
-def draw_activity(feed: SnapshotFeed, driver: "RunbookDriver | None", width: int) -> PanelContent:
+def draw_activity(feed: SnapshotFeed, driver: RunbookDriver | None, width: int) -> PanelContent:
     """What is running and by whom, and unfinished work; no lines if there is none."""
     lines = _draw_current_run(feed, driver, width)
     title = feed.now_title if lines else "UNFINISHED"

@@ -7,7 +7,6 @@ from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -25,11 +24,9 @@ from console.tui.view import NodesView, get_navigator
 from console.tui.widgets import styles
 from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_text_blocks
 from console.tui.widgets.styled_text import Cell, draw_line, draw_paragraph
-
-if TYPE_CHECKING:
-    from console.cluster.snapshot import Snapshot
-    from console.tui.runbook_driver import RunbookDriver
-    from console.tui.screens.dashboard.parts import DashboardParts
+lazy from console.cluster.snapshot import Snapshot
+lazy from console.tui.runbook_driver import RunbookDriver
+lazy from console.tui.screens.dashboard.parts import DashboardParts
 
 WIDE_LAYOUT_MIN_WIDTH = 120
 """From this width the tiers are side by side, in frames."""
@@ -74,10 +71,10 @@ class Dashboard(NodesView):
         self._feed.change_signal.subscribe(self, self._show_if_visible)
 
     @cached_property
-    def _parts(self) -> "DashboardParts":
+    def _parts(self) -> DashboardParts:
         return create_dashboard_parts(self, self._feed, self._journal_folder)
 
-    def follow_runbook(self, driver: "RunbookDriver") -> None:
+    def follow_runbook(self, driver: RunbookDriver) -> None:
         """Show the runbook of this driver from now on."""
         self._parts.driver = driver
         driver.change_signal.subscribe(self, lambda _: redraw_text_blocks(self, "header"))
@@ -196,11 +193,11 @@ class Dashboard(NodesView):
             self._key_state = key_state
             self.query_one(KeyBar).redraw()
 
-    async def _show_if_visible(self, snapshot: "Snapshot") -> None:
+    async def _show_if_visible(self, snapshot: Snapshot) -> None:
         if self.is_current or not self._is_built:
             await self._show(snapshot)
 
-    async def _show(self, snapshot: "Snapshot") -> None:
+    async def _show(self, snapshot: Snapshot) -> None:
         with self.app.batch_update():  # one frame, also when the parts have just been created
             if not self._is_built:
                 await self._mount_parts()

@@ -92,6 +92,6 @@ def _indent_json(text: str) -> str:
     before, brace, rest = text.partition("{")
     try:
         document = json.dumps(json.loads(brace + rest), indent=2, ensure_ascii=False)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return f"{before}\n{document}" if before.strip() else document

@@ -88,7 +88,7 @@ class DryRunRefusal(Immutable):
     earlier_stages: tuple[DryRunStage, ...]
 
     @classmethod
-    def from_dry_run(cls, stages: Sequence[DryRunStage]) -> "DryRunRefusal | None":
+    def from_dry_run(cls, stages: Sequence[DryRunStage]) -> DryRunRefusal | None:
         """None if no stage would be refused."""
         first = next((number for number, stage in enumerate(stages) if stage.status == "refused"), None)
         return None if first is None else cls(stages[first], tuple(stages[:first]))

@@ -149,7 +149,7 @@ def _may_be_issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -
         certificate.verify_directly_issued_by(issuer)
     except InvalidSignature:
         return False
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         return certificate.issuer == issuer.subject
     return True
 

@@ -89,7 +89,7 @@ async def _read_peer(access: MemberAccess, name: str) -> Peer | None:
         itself = access.find_member_view(name).itself
         async with asyncio.timeout(PEER_TIMEOUT_S):
             process, modes = await access.query_as_monitor(name, _read_process_and_modes, "getCmdLineOpts")
-    except (api.Refused, TimeoutError):
+    except api.Refused, TimeoutError:
         return None
     return Peer(
         name=name,

@@ -58,7 +58,7 @@ def parse_printed_settings(output: str) -> dict[str, str]:
     text = "\n".join(line for line in output.splitlines() if not line.startswith("{"))  # without log lines
     try:
         return flatten_options(yaml.load(text, yaml.BaseLoader))
-    except (yaml.YAMLError, AttributeError):  # the error may quote a secret
+    except yaml.YAMLError, AttributeError:  # the error may quote a secret
         raise api.Refused("`mongod --outputConfig` did not print its settings") from None
 
 

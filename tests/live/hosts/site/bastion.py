@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from tests.live.hosts import machine
 from tests.live.hosts.layout import BASTION, SPARE
-from tests.live.hosts.site.files import CHECKOUT, USERS
+from tests.live.hosts.site.files import USERS, find_archive
 from tests.live.hosts.site.operators import Operator
 from tests.live.hosts.site.site import Site
 
@@ -34,9 +34,7 @@ def restrict_bastion(site: Site) -> Iterator[list[Operator]]:
 
 def install_archive(site: Site, name: str) -> Operator:
     """The operator with this name, who runs the archive of `make dist` instead of the checkout."""
-    archives = list((CHECKOUT / "dist").glob("*.tar.gz"))
-    assert len(archives) == 1, "run `make dist` first"
-    shutil.copyfile(archives[0], site.layout.folder(BASTION) / "shared/archive.tar.gz")
+    shutil.copyfile(find_archive(), site.layout.folder(BASTION) / "shared/archive.tar.gz")
     operator = Operator(site.lab, name, checkout=None)
     script = f"""tar -xzf {machine.SHARED}/archive.tar.gz
         mkdir -p ~/.local/bin; ln -s ~/watchkeeper-*/bin/watchkeeper ~/.local/bin"""

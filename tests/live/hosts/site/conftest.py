@@ -11,13 +11,13 @@ from tests.live.hosts.lab import Lab
 from tests.live.hosts.layout import BALANCERS
 from tests.live.hosts.site.clusterfile import add_nginx, make_cluster_file
 from tests.live.hosts.site.operators import CLUSTER_FILE
-from tests.live.hosts.site.site import DIRECTORY_VARIABLE, Site, find_missing_requirement
+from tests.live.hosts.site.site import DIRECTORY_VARIABLE, Site
 
 
 @pytest.fixture(scope="module")
 def site_hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     """Booted once for the tests of a file, unless a site is running already."""
-    if requirement := find_missing_requirement():
+    if requirement := labs.missing():
         pytest.skip(requirement)
     if running := os.environ.get(DIRECTORY_VARIABLE):
         yield labs.opened(Path(running))

@@ -86,6 +86,12 @@ def write_files(root: Path, texts: dict[str, str]) -> None:
         path.write_text(text)
 
 
+def find_archive() -> Path:
+    archives = list((CHECKOUT / "dist").glob("*.tar.gz"))
+    assert len(archives) == 1, "run `make dist` first"
+    return archives[0]
+
+
 def link_folder(source: Path, target: Path) -> None:
     """Replace a folder with a copy of another one; with hard links if both are on one file system."""
     shutil.rmtree(target, ignore_errors=True)

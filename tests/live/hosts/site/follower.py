@@ -20,7 +20,7 @@ class State(NamedTuple):
     is_service_failing: bool
 
     @classmethod
-    def from_status(cls, status: dict[str, Any]) -> "State":
+    def from_status(cls, status: dict[str, Any]) -> State:
         parts = [*status["app_servers"], *status["balancers"], *status["replica_set"]["members"]]
         return cls(
             status["verdict"],

@@ -6,7 +6,6 @@ import json
 import os
 import signal
 import subprocess
-import sysconfig
 import uuid
 from asyncio.subprocess import PIPE, Process
 from dataclasses import dataclass, field
@@ -17,7 +16,7 @@ from typing import Any, NamedTuple
 from tests.live.hosts import machine
 from tests.live.hosts.lab import Lab
 from tests.live.hosts.layout import BASTION, HAPROXY_CONFIG
-from tests.live.hosts.site.files import CHECKOUT, link_folder
+from tests.live.hosts.site.files import CHECKOUT, find_archive, link_folder
 from tests.live.hosts.site.web_servers import TLS_OPTIONS
 
 COMMAND_TIMEOUT_S = 300.0
@@ -119,16 +118,21 @@ class Operator:
 
 @cache
 def _install(checkout: Path, shared: Path) -> str:
-    """Copy a checkout and the libraries of this environment to the bastion; returns the folder of the command."""
+    """Copy a checkout to the bastion; returns the folder of the command.
+
+    It runs with the Python and the libraries of the archive, because the bastion's own Python is too old.
+    """
     name = uuid.uuid4().hex[:8]  # another process may be running its own copy
-    if not (shared / "libraries").exists():
-        link_folder(Path(sysconfig.get_path("purelib")), shared / "libraries")
+    if not (shared / "python").exists():
+        options = ("--directory", shared, "--strip-components", "1", "--wildcards", "--no-wildcards-match-slash")
+        subprocess.run(["tar", "-xzf", find_archive(), *options, "*/python"], check=True)
     for part in ("console", "plugins", "themes"):
         compileall.compile_dir(checkout / part, quiet=1)  # there, the result also serves the next run
         link_folder(checkout / part, shared / name / part)
     program = shared / name / "watchkeeper"
     program.write_text(
-        f"#!/usr/bin/python3\nimport sys\nsys.path.append('{machine.SHARED}/libraries')\n"
+        f"#!{machine.SHARED}/python/bin/python3\nimport os, sys\n"
+        "os.environ.setdefault('SSL_CERT_FILE', '/etc/ssl/certs/ca-certificates.crt')\n"
         "from console.cli import main\nsys.exit(main())\n"
     )
     program.chmod(0o755)

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from plugins.haproxy.state_setup import PURPOSE
-from tests.live.hosts import base, machine
 from tests.live.hosts import lab as labs
+from tests.live.hosts import machine
 from tests.live.hosts.lab import Lab
 from tests.live.hosts.layout import APPS, BALANCERS, BASTION, HAPROXY_CONFIG, HOSTS, SPARE, Host
 from tests.live.hosts.site import files, web_servers
@@ -32,12 +32,6 @@ FIREWALL = """table inet site {
 }"""
 
 
-def find_missing_requirement() -> str:
-    if not sys.version.startswith(f"{base.PYTHON}."):
-        return f"the site needs Python {base.PYTHON}: its bastion uses the libraries of this environment"
-    return labs.missing()
-
-
 class Site:
     """`lab.run` and `lab.write` act as root on any host."""
 
@@ -48,7 +42,7 @@ class Site:
         self.alice, self.bob = (Operator(lab, name) for name in files.USERS)
 
     @classmethod
-    def boot(cls, directory: Path, report: Callable[[str], None]) -> "Site":
+    def boot(cls, directory: Path, report: Callable[[str], None]) -> Site:
         return cls(labs.up(directory, report, files.write_all, lambda lab: cls(lab).database.initiate()))
 
     def reset(self) -> None:

@@ -69,7 +69,7 @@ async def set_up(site: Site, variant: str, alice: Operator, bob: Operator) -> No
     init = type_line(alice, f"{line} {domains} --health-token health.token --out {SITE_FILE}")
     notes = re.findall("^to do: (.*)", init.output, re.M)
     assert len(notes) == len(EXPECTED_NOTES[variant])
-    assert all(map(str.startswith, notes, EXPECTED_NOTES[variant]))
+    assert all(map(str.startswith, notes, EXPECTED_NOTES[variant], strict=True))
 
     roles = f"watchkeeper config roles --use administrator --group {GROUP}"
     type_line(alice, roles)

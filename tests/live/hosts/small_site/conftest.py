@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.live.hosts.site.site import find_missing_requirement
+from tests.live.hosts import lab as labs
 from tests.live.hosts.small_site.fixtures import boot_for_fixture
 from tests.live.hosts.small_site.site import VARIANTS, SmallSite
 
@@ -15,7 +15,7 @@ DIRECTORY_VARIABLE = "WATCHKEEPER_SMALL_SITE"
 @pytest.fixture(scope="session")
 def small_sites_dir(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """The place of the saved disks. In the directory of the variable, they are kept for later runs."""
-    if requirement := find_missing_requirement():
+    if requirement := labs.missing():
         pytest.skip(requirement)
     if kept := os.environ.get(DIRECTORY_VARIABLE):
         yield Path(kept).resolve()

@@ -41,7 +41,7 @@ def build_base() -> Path:
 
 
 class Machines:
-    """The bastion has Debian 12, whose Python can use the libraries of this environment."""
+    """The bastion has Debian 12."""
 
     def __init__(self, directory: Path) -> None:
         self.layout = Layout(directory)

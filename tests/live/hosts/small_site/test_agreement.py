@@ -54,7 +54,7 @@ class Client:
                 connection.request("POST", "/write", json.dumps({"id": uuid.uuid4().hex}))
                 with connection.getresponse() as response:
                     return response.status == 200
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             return False
 
     def collect_answers(self) -> list[Answer]:
