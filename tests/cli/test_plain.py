@@ -203,6 +203,20 @@ def test_an_unsuitable_terminal_gets_a_hint_at_plain_mode(typing: Typing, tmp_pa
 
 
 @pytest.mark.real_time
+def test_a_lost_terminal_ends_the_prompt_also_if_no_signal_is_passed_on(typing: Typing, tmp_path: Path) -> None:
+    operator = typing("lost", through=("sh", "-c", 'trap "" HUP; "$@"; exit $?', "sh"))
+    operator.read_until("lost> ")
+    os.write(operator.master, b"drain app2 --reason x --yes")
+    operator.read_until("--yes")
+    with Path(os.devnull).open() as nothing:
+        os.dup2(nothing.fileno(), operator.master)
+    assert operator.ended() in (0, 128 + signal.SIGHUP)
+    journal = Journal.open(tmp_path / "state", "lost", read_only=True)
+    assert list(journal.read_records()) == []
+    journal.close()
+
+
+@pytest.mark.real_time
 def test_a_lost_terminal_at_the_confirmation_changes_nothing(typing: Typing, tmp_path: Path) -> None:
     typist = typing("w")
     typist.read_until("w> ")

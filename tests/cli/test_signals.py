@@ -154,6 +154,17 @@ def test_ctrl_c_between_a_command_and_its_prompt_does_not_quit(typing: Typing) -
     assert somebody.ended() == 0
 
 
+def test_the_line_editor_installs_no_signal_handlers(typing: Typing) -> None:
+    somebody = typing("prompt-handlers")
+    somebody.read_until("prompt-handlers> ")
+    somebody.type("whoami")
+    somebody.read_until("changes are allowed")
+    somebody.read_until("prompt-handlers> ")
+    status = Path(f"/proc/{somebody.pid}/status").read_text()
+    caught = int(status.partition("SigCgt:")[2].split()[0], 16)
+    assert not caught & 1 << (signal.SIGQUIT - 1)  # editline would catch it, and the console does not
+
+
 def test_ctrl_c_works_if_the_parent_shell_ignores_it(typing: Typing) -> None:
     somebody = typing("prompt-ignored", through=("/bin/sh", "-c", "trap '' INT; exec \"$@\"", "sh"))
     somebody.read_until("prompt-ignored> ")

@@ -28,7 +28,7 @@ from console.cli.common.echo import echo
 from console.cli.common.exit_codes import EXIT_INTERRUPTED, run_for_exit_code
 from console.cli.common.password_prompt import prepare_passwords
 from console.cli.common.settings import Settings
-from console.cli.common.signals import SignalExit, SignalHandler
+from console.cli.common.signals import SignalExit, SignalHandler, disable_editline_signals
 from console.cli.output import tables
 from console.cluster.events.grouping import EventLog
 from console.cluster.text import clean
@@ -253,6 +253,9 @@ class PlainShell:
         """Enable completion (Tab) and history (arrow keys); the history is not saved."""
         with suppress(ImportError):
             import readline
+
+            if readline.backend == "editline":
+                disable_editline_signals(readline)
 
             def complete(text: str, state: int) -> str | None:
                 # readline would drop an exception from a signal

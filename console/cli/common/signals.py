@@ -1,18 +1,22 @@
 """Ctrl-C, SIGTERM and SIGHUP at a prompt: handled immediately or as soon as possible, never lost."""
 
 import os
+import select
 import signal
 import termios
 import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from types import FrameType
+from types import FrameType, ModuleType
 from typing import Any
+lazy import ctypes
 
 WAKE_SIGNAL = signal.SIGURG
 """Ends a system call of the main thread; ignored by default."""
 WAKE_INTERVAL_S = 0.01
+END_OF_INPUT_KEYS = b"\x15\x04"
+"""Ctrl-U discards what was typed, and Ctrl-D then ends the input."""
 
 
 class SignalExit(BaseException):
@@ -47,8 +51,13 @@ class SignalHandler:
         read_fd, self._write_fd = os.pipe()
         os.set_blocking(self._write_fd, False)
         signal.set_wakeup_fd(self._write_fd, warn_on_full_buffer=False)
-        self._waker = threading.Thread(target=self._wake, args=(read_fd, threading.get_ident()), daemon=True)
-        self._waker.start()
+        self._threads = [threading.Thread(target=self._wake, args=(read_fd, threading.get_ident()), daemon=True)]
+        if terminal is not None:
+            self._threads.append(
+                threading.Thread(target=_watch_terminal, args=(terminal, os.dup(read_fd)), daemon=True)
+            )
+        for thread in self._threads:
+            thread.start()
 
     def close(self) -> None:
         """Restore the handlers from before; signals that still wait are dropped."""
@@ -57,7 +66,8 @@ class SignalHandler:
         self._handle_pending()
         signal.set_wakeup_fd(-1)
         os.close(self._write_fd)
-        self._waker.join()
+        for thread in self._threads:
+            thread.join()
         for number, handler in self._old_handlers.items():
             signal.signal(number, handler)
         if self._terminal is not None:
@@ -122,6 +132,36 @@ class SignalHandler:
                 with suppress(ProcessLookupError):
                     signal.pthread_kill(main, WAKE_SIGNAL)
         os.close(read_fd)
+
+
+def disable_editline_signals(readline: ModuleType) -> None:
+    """Keep editline from installing signal handlers at each prompt: in a program with threads, they can crash it.
+
+    Python sets the same variable, but only after editline has read it.
+    """
+    with suppress(OSError, ValueError, AttributeError):  # a Python that contains the library may hide its names
+        library = ctypes.CDLL(getattr(readline, "__file__", None))
+        ctypes.c_int.in_dll(library, "rl_catch_signals").value = 0
+        library.rl_initialize()
+
+
+def _watch_terminal(terminal: int, pipe_fd: int) -> None:
+    """End the prompt if the terminal is lost; returns when the other end of the pipe is closed.
+
+    Otherwise editline would read the lost terminal again and again, and no signal could interrupt it.
+    """
+    hangups = select.poll()
+    for fd in (terminal, pipe_fd):
+        hangups.register(fd, select.POLLHUP)
+    is_lost = terminal in dict(hangups.poll())
+    os.close(pipe_fd)
+    if is_lost:
+        os.kill(os.getpid(), signal.SIGHUP)
+        read_fd, write_fd = os.pipe()
+        os.write(write_fd, END_OF_INPUT_KEYS)
+        os.dup2(read_fd, terminal)
+        os.close(read_fd)
+        os.close(write_fd)
 
 
 def _raise_interrupt() -> None:
