@@ -17,7 +17,7 @@ from tests.live.terminal import Terminal
 
 ESCAPE = "\x1b"
 POSITION_REPORT = "\x1b[1;1R"
-PLAN = r"(?s)\A Drain app2 .*\n +reason +"
+PLAN = r"(?s)\A Drain app2 .*\n│ reason +"
 BUSY_CONSOLE = """
 import time
 from console.tui.app import Console
@@ -81,7 +81,7 @@ def test_keys_that_arrive_together_reach_the_screens_that_they_open(tmp_path: Pa
         terminal.wait_for(f"{PLAN}second")
 
         terminal.type(f"{ESCAPE}amaint\rthirx\x7fd")
-        terminal.wait_for(r"(?s)\A Put app1 into maintenance .*\n +reason +third")
+        terminal.wait_for(r"(?s)\A Put app1 into maintenance .*\n│ reason +third")
 
 
 @pytest.mark.thorough
