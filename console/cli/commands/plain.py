@@ -251,11 +251,9 @@ class PlainShell:
 
     def _enable_completion(self) -> None:
         """Enable completion (Tab) and history (arrow keys); the history is not saved."""
+        disable_editline_signals()
         with suppress(ImportError):
             import readline
-
-            if readline.backend == "editline":
-                disable_editline_signals(readline)
 
             def complete(text: str, state: int) -> str | None:
                 # readline would drop an exception from a signal

@@ -8,7 +8,8 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from types import FrameType, ModuleType
+from importlib.util import find_spec
+from types import FrameType
 from typing import Any
 lazy import ctypes
 
@@ -134,15 +135,15 @@ class SignalHandler:
         os.close(read_fd)
 
 
-def disable_editline_signals(readline: ModuleType) -> None:
+def disable_editline_signals() -> None:
     """Keep editline from installing signal handlers at each prompt: in a program with threads, they can crash it.
 
-    Python sets the same variable, but only after editline has read it.
+    Call it before `readline` is imported. Python sets the same variable, but only after editline has read it.
     """
-    with suppress(OSError, ValueError, AttributeError):  # a Python that contains the library may hide its names
-        library = ctypes.CDLL(getattr(readline, "__file__", None))
-        ctypes.c_int.in_dll(library, "rl_catch_signals").value = 0
-        library.rl_initialize()
+    if module := find_spec("readline"):
+        with suppress(OSError, ValueError):  # a Python that contains the library may hide its names
+            library = ctypes.CDLL(module.origin if module.has_location else None)
+            ctypes.c_int.in_dll(library, "rl_catch_signals").value = 0
 
 
 def _watch_terminal(terminal: int, pipe_fd: int) -> None:
