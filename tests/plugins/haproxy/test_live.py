@@ -233,4 +233,3 @@ async def test_whatever_answers_a_look_never_raises(folder: Path, answer: bytes)
             with pytest.raises(Unclear, match="without an answer"):
                 await connect(f"unix://{path}").set_admin("app", "app1", Admin.DRAIN)
         await asyncio.gather(*filter(None, talks))
-    path.unlink()
