@@ -15,8 +15,15 @@ from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies
 
 LIBRARY = os.environ.get("OLD_SQLITE", "")
-# Lazy binding: a Python that was built with a newer SQLite refers to functions that the old one lacks.
-PROGRAM = "import os, sys; sys.setdlopenflags(os.RTLD_LAZY); from console.cli import main; main()"
+
+
+def list_preloaded_libraries() -> list[str]:
+    """The old SQLite, and behind it that of this Python, which does not start without some newer functions.
+
+    LD_LIBRARY_PATH would have no effect, because a Python from conda-forge looks in its own folder first.
+    """
+    own_library = next(word for word in Path("/proc/self/maps").read_text().split() if "/libsqlite3.so" in word)
+    return [f"{LIBRARY}/libsqlite3.so.0", own_library]
 
 
 def test_a_new_journal_has_no_strict_table(tmp_path: Path) -> None:
@@ -37,8 +44,8 @@ def test_changes_are_journaled_with_the_oldest_sqlite(tmp_path: Path, strict: bo
 
     def run(command: str) -> str:
         options = ["--cluster", str(tmp_path / "memory.toml"), "--state-dir", str(tmp_path)]
-        argv = [sys.executable, "-c", PROGRAM, *options, *command.split()]
-        environment = {**os.environ, "LD_LIBRARY_PATH": LIBRARY}
+        argv = [sys.executable, "-m", "console", *options, *command.split()]
+        environment = {**os.environ, "LD_PRELOAD": " ".join(list_preloaded_libraries())}
         done = subprocess.run(argv, env=environment, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
