@@ -35,7 +35,7 @@ def restrict_bastion(site: Site) -> Iterator[list[Operator]]:
 def install_archive(site: Site, name: str) -> Operator:
     """The operator with this name, who runs the archive of `make dist` instead of the checkout."""
     shutil.copyfile(find_archive(), site.layout.folder(BASTION) / "shared/archive.tar.gz")
-    operator = Operator(site.lab, name, checkout=None)
+    operator = Operator(site.lab, name, command_folder=f"/home/{name}/.local/bin")
     script = f"""tar -xzf {machine.SHARED}/archive.tar.gz
         mkdir -p ~/.local/bin; ln -s ~/watchkeeper-*/bin/watchkeeper ~/.local/bin"""
     operator.run_script(script)

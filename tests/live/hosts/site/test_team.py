@@ -6,6 +6,7 @@ import os
 import pty
 import re
 import subprocess
+import sys
 import time
 import zlib
 from asyncio.subprocess import PIPE
@@ -16,9 +17,10 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.live.hosts.layout import HOSTS, Layout
+from tests.live.hosts.layout import BASTION, HOSTS, Layout
+from tests.live.hosts.machine import SHARED
 from tests.live.hosts.site.clusterfile import make_cluster_file
-from tests.live.hosts.site.files import CHECKOUT, UNITS
+from tests.live.hosts.site.files import CHECKOUT, UNITS, USERS
 from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE, Operator
 from tests.live.hosts.site.site import Site
 
@@ -159,20 +161,22 @@ def make_released_file(layout: Layout) -> str:
 
 
 @pytest.fixture
-def release(tmp_path: Path) -> Path:
-    archive = subprocess.run(
-        ["git", "-C", CHECKOUT, "archive", RELEASE, "console", "plugins", "themes"], capture_output=True, check=False
-    )
+def old_operators(site: Site, tmp_path: Path) -> list[Operator]:
+    """Both operators with the release. It has Debian's Python and its own libraries, since it fails with newer ones."""
+    archive = subprocess.run(["git", "-C", CHECKOUT, "archive", RELEASE], capture_output=True, check=False)
     if archive.returncode:
         pytest.skip(f"needs the commit {RELEASE}")
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
-    tmp_path.chmod(0o755)
-    return tmp_path
+    pip = [sys.executable, "-m", "pip", "--python", "/usr/bin/python3"]
+    options = ["--target", site.layout.folder(BASTION) / "shared/release", "--constraint", tmp_path / "constraints.txt"]
+    subprocess.run([*pip, "install", "--quiet", *options, tmp_path], check=True)
+    folder = f"{SHARED}/release"
+    return [Operator(site.lab, name, f"{folder}/bin", {"PYTHONPATH": folder}) for name in USERS]
 
 
-async def test_the_released_console_and_its_roles_keep_working(site: Site, release: Path) -> None:
+async def test_the_released_console_and_its_roles_keep_working(site: Site, old_operators: list[Operator]) -> None:
     site.set_firewall(enabled=False)  # that version has no tunnel
-    old_alice, old_bob = (Operator(site.lab, name, release) for name in ("alice", "bob"))
+    old_alice, old_bob = old_operators
     keys = "".join(f"{h.name},{site.layout.service(h)} {site.layout.secret(f'{h.name}.pub')}" for h in HOSTS)
     for operator in (old_alice, old_bob):
         operator.write(".ssh/known_hosts", keys)  # that version finds a key only by the node's address
