@@ -24,7 +24,9 @@ MAX_OUTAGE_S = 10
 
 
 def make_client(site: Site) -> Arrivals:
-    return Arrivals(site, interval_s=0.25, tls=ssl.create_default_context(cadata=site.layout.secret("ca.pem")))
+    tls = ssl.create_default_context(cadata=site.layout.secret("ca.pem"))
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # like curl, accept the site's authority, which has no key usage
+    return Arrivals(site, interval_s=0.25, tls=tls)
 
 
 def make_expired_certificate(site: Site, folder: Path) -> str:
