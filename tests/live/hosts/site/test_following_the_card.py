@@ -188,8 +188,11 @@ def test_a_primary_that_is_killed_after_a_drain(site: Site) -> None:
         console.wait_for(r"Measured .*(KILL|killed)")
         console.wait_for(r"(?m)^  Now +start db1")
         assert "drain" not in console.read_row("Before")
+        assert console.read_row("Error") == ""
         noticed_s = time.monotonic()
         console.follow_card(lambda host: None)
     # db1 takes its role back at some later time, so the verdict may change once more after the last step.
     assert "HEALTHY" not in [verdict for at_s, verdict in console.verdicts if noticed_s < at_s < console.last_step_s]
-    assert (console.steps[0], console.quotes) == ("start db1", set())
+    assert console.steps[0] == "start db1"
+    # The kill can break a health check, whose answer is shown until the end of db1 is certain. No log may be quoted.
+    assert [quote for quote in console.quotes if not quote.startswith("health check on app1")] == []
