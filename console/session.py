@@ -15,7 +15,7 @@ from console.change.drills.comparison import add_step_down_notes
 from console.change.drills.measurement import measure_run
 from console.change.drills.results import DrillHistory
 from console.change.engine import interrupted
-from console.change.engine.between_changes import end_downtime_marks, restore_held_servers
+from console.change.engine.between_changes import end_downtime_marks, record_manual_downtime, restore_held_servers
 from console.change.engine.execution import RunMode, execute_run
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.reconcile import StepObservation, observe_steps
@@ -32,6 +32,7 @@ from console.change.journal.store import read_first_version
 from console.change.journal.watch import UnfinishedRunWatch
 from console.change.node_shell import ProgramRunner, find_shell_refusal, open_shell
 from console.change.planning.data_wait import FreshDataWaiter, PlanFactory
+from console.change.planning.grading import grade_new_risks
 from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
@@ -305,7 +306,7 @@ class Session(Monitor):
         await run_together(self.poller.inspect(*own), self.refresh(target, extras=declared.extra_reads))
         snapshot = self.snapshot
         try:
-            draft = declared.make_plan(snapshot, target, declared.parse_parameters(parameters or {}))
+            draft = declared.make_plan(snapshot, target, parameters or {})
         except PlanError:  # reported when the plan is made
             return snapshot
         further = [question for question in list_questions(draft) if question not in own]
@@ -347,8 +348,8 @@ class Session(Monitor):
         if plan.parameters.get("disk"):
             notes = list_disk_growth_notes(self.file, self._state_dir, snapshot, target)
             plan = replace(plan, notes=(*plan.notes, *notes))
-        plan = add_team_checks(plan, snapshot, self.team, self.reloader.get_saved_file().layout, own_run)
-        return add_step_down_notes(plan, snapshot, self.drill_history, self.plugins)
+        checked = add_team_checks(plan, snapshot, self.team, self.reloader.get_saved_file().layout, own_run)
+        return add_step_down_notes(grade_new_risks(checked, plan), snapshot, self.drill_history, self.plugins)
 
     def _adapt_to_run(self, planner: PlanFactory) -> PlanFactory:
         """A change that is continued without its runbook has no consent to a downtime, because that may have ended."""
@@ -374,6 +375,7 @@ class Session(Monitor):
         snapshot = await self.refresh(*(node.name for node in self.file.table.nodes))
         if progress is None:  # a run to resume may have removed a node that it names
             runbook.check_node_names(values, snapshot)
+            values = runbook.copy_member_settings(values, snapshot)
         if questions := runbook.list_questions(snapshot, values):
             snapshot = await self.poller.inspect_and_refresh(*questions)
         if runbook.expects_reboots:
@@ -488,12 +490,12 @@ class Session(Monitor):
         plan = adapt_stored_plan(plan, snapshot, self.plugins)
         observations = observe_steps(plan, state.highest_started_step, snapshot, inf)
         planner = self._adapt_to_run(partial(self.plan_on_snapshot, own_run=state.run_id))
-        return judge_recovery(state, plan, observations, snapshot, planner, self.plugins, roll_back=roll_back).plan
+        return judge_recovery(state, plan, observations, snapshot, planner, self.plugins, roll_back=roll_back)
 
     def resume(self, run: str, confirmation: Confirmation, shown: Plan | None = None) -> Run:
         """Resume an interrupted run after its last completed step. Raises PlanError or JournalError.
 
-        `shown` is the recovery plan that a person has confirmed.
+        `shown` is the recovery plan that was confirmed; None: the one that the run finds when it has the lock.
         """
         return self._recover(RunMode.RESUME, run, confirmation, shown)
 
@@ -503,7 +505,7 @@ class Session(Monitor):
 
     def _recover(self, mode: RunMode, run: str, confirmation: Confirmation, shown: Plan | None) -> Run:
         plan = self.load_interrupted_plan(run)
-        return self._execute(mode, plan, confirmation, run, shown if confirmation.interactive else None)
+        return self._execute(mode, plan, confirmation, run, shown)
 
     async def restore_held_servers(self, reason: str) -> tuple[Outcome, str] | None:
         """Set the states of the running runbook again after a reload; a running change does that itself."""
@@ -512,6 +514,10 @@ class Session(Monitor):
     async def end_downtime(self, plan: Plan, reason: str) -> str:
         """Make ordinary holds of those that a runbook with this change leaves behind; return why that has failed."""
         return await end_downtime_marks(self._make_live_cluster(), plan, reason)
+
+    async def record_manual_downtime(self, reason: str, *, lasts: bool) -> str:
+        """Hold all servers while the operator keeps clients out, or end that; return why that has failed."""
+        return await record_manual_downtime(self._make_live_cluster(), reason, lasts=lasts)
 
     async def close_run(self, run: str, reason: str) -> None:
         """Close an interrupted run, and leave the cluster as it is. Raises PlanError or JournalError."""

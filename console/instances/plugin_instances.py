@@ -111,12 +111,17 @@ class PluginFactory:
 
     def make_installation_readers(self, health: object) -> dict[str, Any]:
         cluster = self._file.table
-        defaults = health.get_application_defaults() if isinstance(health, DescribesApplication) else {}
-        if not cluster.application and not (defaults and self._shells):
+        application = self.describe_application(health)
+        if not cluster.application and not (application and self._shells):
             return {}
-        table = {"plugin": "linux", **defaults, **(cluster.application or {})}
+        table = {"plugin": "linux", **application}
         names = (node.name for node in cluster.nodes if "app" in node.roles and node.ssh != "")
         return {name: self.make("application", table, "$.application", name) for name in names}
+
+    def describe_application(self, health: object) -> dict[str, Any]:
+        """The settings of `[application]`, with the defaults of the plugin for the health checks."""
+        defaults = health.get_application_defaults() if isinstance(health, DescribesApplication) else {}
+        return {**defaults, **(self._file.table.application or {})}
 
     def make_prober(self, index: int) -> Prober:
         table = {"plugin": "probe", **self._file.table.probes[index]}
@@ -125,8 +130,7 @@ class PluginFactory:
         return Prober(name, balancer, self.make("probe", table, f"$.probes[{index}]", name))
 
     def make_log_reader(self, health: object) -> LogReader:
-        defaults = health.get_application_defaults() if isinstance(health, DescribesApplication) else {}
-        application = {**defaults, **(self._file.table.application or {})}
+        application = self.describe_application(health)
         return make_log_reader(self._make_context("logs", "logs"), str(application.get("directory", "")))
 
     def _make_context(self, port: str, name: str) -> Context:
@@ -169,6 +173,8 @@ class PluginInstances(Immutable, kw_only=True):
     failover_plugins: Mapping[str, FailoverPort] = field(default_factory=dict)
     installation_readers: Mapping[str, InstallationReader] = field(default_factory=dict)
     """Of the application servers whose files are compared, by node."""
+    has_key_files: bool = False
+    """The application has an encryption key, which must be the same on all servers."""
     journal_copies: Mapping[str, JournalCopy] = field(default_factory=dict)
     """By name."""
     probers: tuple[Prober, ...] = ()
@@ -188,6 +194,7 @@ class PluginInstances(Immutable, kw_only=True):
             replica_set=factory.make_optional("replica_set", table.replica_set, table.name),
             health=health,
             installation_readers=factory.make_installation_readers(health),
+            has_key_files=bool(factory.describe_application(health).get("key_files")),
             health_overrides=factory.make_for_nodes("health"),
             shells=shells,
             host_facts=factory.make_optional("facts", table.facts or ({"plugin": "linux"} if table.shell else None)),

@@ -132,7 +132,7 @@ def _list_notes(stage: StageTable) -> list[str]:
     notes = [stage.says] if stage.says else []
     if stage.asks_for_downtime:
         notes.append("Downtime: you confirm it here with the name of the cluster.")
-    elif stage.downtime:
+    elif stage.downtime and stage.action:
         notes.append("Downtime: this stage is a part of it.")
     if stage.rollback:
         notes.append(f"Rollback: {stage.rollback}")

@@ -36,6 +36,11 @@ def describe_step(step: Step) -> str:
     return capitalize(abridge(step.description))
 
 
+def is_shown_as_sentence(note: str) -> bool:
+    """False for a note that is only among the details, or among the figures of the impact."""
+    return not isinstance(note, Abridged) or (bool(note.short) and not note.label)
+
+
 def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
     """The result in one sentence, and why; for a plan that can run, also the figures that change."""
     _, reason, status, _ = present_verdict(plan)
@@ -50,7 +55,7 @@ def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
         yield from _join_figures([*list_changed_figures(plan.impact), *labelled], width)
     indent = INDENT if can_run else Span("  note: ", StatusLevel.QUIET)  # it must not look like a part of a fix
     for note in (*(_list_reasons_for_grade(plan) if can_run else ()), *plan.notes):
-        if not isinstance(note, Abridged) or (can_run and note.short and not note.label):
+        if not isinstance(note, Abridged) or (can_run and is_shown_as_sentence(note)):
             yield from wrap(indent, Span(abridge(note)), width)
     yield from _present_problems([check for check in plan.checks if check.result == "warning"], width)
 

@@ -102,7 +102,7 @@ class RunbookDriver:
     async def start(
         self, session: Session, runbook: Runbook, values: Mapping[str, ParameterValue], reason: str
     ) -> None:
-        """Start a runbook. Raises JournalError or PlanError."""
+        """Start a runbook. Raises JournalError, PlanError or RunbookError."""
         self.run_in_background(await RunbookRun.start(session, self, runbook, values, reason))
 
     async def resume(self, session: Session, id: str, *, roll_back: bool = False) -> None:

@@ -16,6 +16,8 @@ class Outcome(StrEnum):
     """Stopped between two steps or stages; the completed ones remain and were verified."""
     ROLLED_BACK = "rolled back"
     """At the request of an operator."""
+    INCOMPLETE = "incomplete"
+    """A runbook has reached its end, but the operator has skipped a change or a manual task."""
     CLOSED = "closed"
     TAKEN_OVER = "taken over"
     """It continues in the journal of another operator."""
@@ -41,4 +43,4 @@ class Outcome(StrEnum):
     @property
     def is_final(self) -> bool:
         """A run that has begun and has this outcome cannot be resumed, rolled back or closed."""
-        return self.is_completed or self in (Outcome.FAILED, Outcome.CLOSED, Outcome.TAKEN_OVER)
+        return self.is_completed or self in (Outcome.FAILED, Outcome.INCOMPLETE, Outcome.CLOSED, Outcome.TAKEN_OVER)

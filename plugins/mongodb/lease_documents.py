@@ -118,7 +118,11 @@ def parse_freeze(document: Document) -> api.Bar:
 def _parse_priority_hold(document: Document) -> api.PriorityHold:
     stored = document["priority_hold"]
     required = {name: stored[name] for name in PRIORITY_HOLD_FIELDS}
-    return api.PriorityHold(**required, earlier_lowered_priority=stored.get("earlier_lowered_priority"))
+    return api.PriorityHold(
+        **required,
+        earlier_lowered_priority=stored.get("earlier_lowered_priority"),
+        ends_with_start=bool(stored.get("ends_with_start")),
+    )
 
 
 def parse_hold(document: Document) -> api.Hold:

@@ -75,9 +75,15 @@ MONITOR_PRIVILEGES = (
     _allow("local", "system.replset", "find"),
     *(_allow(DATABASE, name, "find") for name in ("lease", "holds", "bars", "approvals")),
 )
-STEP_DOWN_ACTIONS = ("replSetGetStatus", "replSetGetConfig", "replSetStateChange", "appendOplogNote")
-ADMINISTRATOR_ACTIONS = (
+STEP_DOWN_ACTIONS = (
+    "replSetGetStatus",
+    "replSetGetConfig",
+    "replSetStateChange",
+    "appendOplogNote",
     "replSetConfigure",
+)
+"""A step-down also lowers the priority of the old Primary, if that would bring it back."""
+ADMINISTRATOR_ACTIONS = (
     "replSetResizeOplog",
     "rotateCertificates",
     "setFeatureCompatibilityVersion",

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from console import lab as labs
+from console.change.actions.members.member_settings import describe_special_settings
 from console.change.engine.run import Confirmation, Run
-from console.change.replacement.old_member import describe_special_settings, find_past_settings
+from console.change.replacement.old_member import find_past_settings
 from console.change.values.events import EventKind
 from console.cluster.snapshot import MemberState
 from console.session import Session

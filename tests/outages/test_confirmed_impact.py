@@ -50,7 +50,7 @@ async def read_plan(session: Session, grade: str, action: str, target: str, **pa
 
 
 def start(session: Session, plan: Plan) -> Run:
-    return session.start(plan, Confirmation("a test", plan.text_to_type, plan.hash, interactive=True))
+    return session.start(plan, Confirmation("a test", plan.text_to_type, plan.hash))
 
 
 async def expect_service(attempts: list[Attempt]) -> None:

@@ -49,7 +49,7 @@ async def test_enter_leads_from_the_reason_through_the_confirmation_to_the_butto
         assert isinstance(pilot.app.focused, ConfirmButton)
         pilot.app.focused.press()
         await pilot.pause()
-        assert answers == [Confirmation(reason="kernel", typed_text="app2", interactive=True)]
+        assert answers == [Confirmation(reason="kernel", typed_text="app2")]
 
 
 @pytest.mark.thorough

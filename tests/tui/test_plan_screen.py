@@ -22,7 +22,7 @@ from console.tui.screens.plan.screen import PlanScreen
 from console.tui.shell_command import format_run_command
 from console.tui.widgets.fields import ConfirmButton, ConfirmInput
 from tests.change.engine.runs import finish, start_as_person
-from tests.change.engine.test_primary_drain import MIGRATION
+from tests.change.engine.test_member_drain import MIGRATION
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_balancer, with_member, with_pools, with_server
 from tests.tui.driver import Driver
@@ -170,7 +170,7 @@ async def test_a_safe_plan_takes_one_deliberate_move_to_the_button() -> None:
         await pilot.pause()
         [(made, confirmation)] = started(session)
         assert (made.action, made.target) == ("drain", "app2")
-        assert confirmation == Confirmation(reason="kernel", typed_text=None, plan_hash=made.hash, interactive=True)
+        assert confirmation == Confirmation(reason="kernel", typed_text=None, plan_hash=made.hash)
         assert isinstance(pilot.app.screen, RunScreen)
 
 

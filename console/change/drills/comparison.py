@@ -62,8 +62,7 @@ def add_step_down_notes(plan: Plan, snapshot: Snapshot, history: DrillHistory, p
     gaps = [_format_gap(result.write_probe) for result in results if result.write_probe]
     last_pause = f" ({gaps[0]} last time)" if gaps else ""
     pause = "Until there is a new Primary, requests wait or fail, depending on the application's driver."
-    short = f"Writes pause for the election{last_pause}; requests may fail."
-    notes: list[str] = [Abridged(pause, short, code=CaveatCode.ELECTION)]
+    notes: list[str] = [Abridged(pause, f"pause briefly{last_pause}", label="writes", code=CaveatCode.ELECTION)]
     if counts := _list_failure_counts(results)[:MAX_COMPARED_RESULTS]:
         failures = f"Failed requests in the last {_name_step_downs(counts)} with traffic here: {', '.join(counts)}."
         notes.append(failures if has_failed else Abridged(failures))

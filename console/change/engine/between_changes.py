@@ -4,6 +4,7 @@ An expired lease is left alone, because a person must see its unfinished change 
 """
 
 from collections.abc import Awaitable, Callable
+from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
@@ -14,9 +15,11 @@ from console.change.engine.run import Confirmation, Run, RunRefused
 from console.change.engine.sender import OperationSender
 from console.change.engine.state_keeper import describe_restore
 from console.change.journal import JournalError
+from console.change.journal.record import format_user_at_host
 from console.change.operations.pools.lost_states import find_lost_states, make_restore_operation
 from console.change.values.plan import Plan
 from console.cluster.routing.downtime import is_in_downtime, list_downtime_holds
+from console.cluster.snapshot import Admin, Hold
 from console.ports.protocols import Refused, Unclear
 from console.values.outcome import Outcome
 
@@ -67,6 +70,54 @@ async def end_downtime_marks(cluster: LiveCluster, plan: Plan, reason: str) -> s
         if outcome is Outcome.DONE:
             return ""
         return f"{message}. Consoles show the downtime until `ready` has returned all servers"
+
+
+async def record_manual_downtime(cluster: LiveCluster, reason: str, *, lasts: bool) -> str:
+    """Begin or end a downtime behind a load balancer that is not managed; return why that has failed, or nothing.
+
+    Each server gets the hold of a stop, so that no console advises its start, and `start` can end a forgotten one.
+    """
+    async with cluster.lock_queue:
+        store = cluster.lease_store
+        snapshot = cluster.poller.snapshot()
+        if store is None or not snapshot.unmanaged_balancer or lasts == bool(list_downtime_holds(snapshot)):
+            return ""
+
+        async def write_holds(run: Run, lock: ClusterLock) -> str:
+            await refresh_maintenance_holds(cluster, lock)
+            current = cluster.poller.snapshot()
+            if current.holds_problem:
+                return current.holds_problem
+            for server in current.app_servers:
+                hold = current.find_hold(server.name)
+                await lock.check_held()
+                if lasts and hold is None:
+                    await store.hold(_make_downtime_hold(server.name, reason))
+                elif not lasts and hold and hold.is_downtime:
+                    await store.let_go(server.name)
+            await refresh_maintenance_holds(cluster, lock)
+            return ""
+
+        description = f"recording the {'beginning' if lasts else 'end'} of the downtime"
+        plan = Plan(action="maint", title=description, cluster=snapshot.cluster)
+        outcome, message = await _work_with_lock(cluster, plan, reason, description, write_holds)
+        if outcome is Outcome.DONE:
+            return ""
+        consequence = "Tell your colleagues not to start a server" if lasts else "`start` ends it for each server"
+        return f"{message}. {consequence}"
+
+
+def _make_downtime_hold(server: str, reason: str) -> Hold:
+    return Hold(
+        target=server,
+        admin=Admin.MAINT,
+        owner=format_user_at_host(),
+        reason=reason,
+        since=datetime.now(UTC),
+        until=None,
+        stopped=True,
+        is_downtime=True,
+    )
 
 
 async def _work_with_lock(

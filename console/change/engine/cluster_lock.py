@@ -6,7 +6,7 @@ consoles with the same state directory, and the lease in the replica set exclude
 1. If another run holds either part, this run is refused. It does not wait.
 2. If the replica set cannot grant the lease, the run continues with the file lock alone, but only if its action allows
    that and the operator has confirmed it. Otherwise a replica set without a Primary could never be repaired.
-3. An expired lease is taken over. Its change is unfinished, so a person must have seen that in the plan.
+3. An expired lease is taken over. Its change is unfinished, so the confirmed plan must have named that.
 4. An election or reconfiguration is refused within `block_s` of the last one, unless the operator insists.
 5. The lock is checked before each operation. A run that has lost it sends nothing more, not even a rollback, because
    another operator may be at work.
@@ -203,7 +203,7 @@ class ClusterLock:
         await run.emit(EventKind.STEP_STARTED, None, join_sentences(problem, "Continuing without it, as confirmed"))
 
     async def _report_takeover(self, lease: HeldLease, host_lock: HostLock) -> None:
-        """Report a lease that its previous holder did not release. Raises RunRefused if a person has not seen it."""
+        """Report a lease that its previous holder did not release. Raises RunRefused unless the plan named it."""
         previous = lease.state.before
         journal = self._cluster.journal
         if previous is None or previous.run == self._run.id:
@@ -216,7 +216,7 @@ class ClusterLock:
             previous.run in host_lock.crashed_run_ids
             or check_lease_takeover(previous) in self._run.confirmed_plan.checks
         )
-        if self._run.confirmation.interactive and not (was_shown or self._run.is_in_background):
+        if not (was_shown or self._run.is_in_background):
             holder = describe_holder(previous)
             raise RunRefused(f"another change did not finish: {holder}. Check it, then confirm again")
         await self._run.emit(EventKind.STEP_STARTED, None, f"lease {message}")

@@ -8,6 +8,7 @@
 5. If service gets worse, the run stops and the operator decides, because the cause may be another one. It is rolled
    back at once only after the stop of a service, or if all requests fail.
 6. If clients fail after the last step, the run is rolled back where that can help. Otherwise its steps are kept.
+7. If the Primary cannot be handed back at the end, only that is given up. The purpose of the run holds without it.
 
 Example: `restart app2` has returned app2, which then fails its requests. By rule 3, app2 goes back into maintenance.
 After `ready app2`, the same signal rolls the whole run back.
@@ -91,6 +92,7 @@ class Reaction(Enum):
     # Roll back this step.
     TAKE_SERVER_OUT = auto()
     TAKE_BALANCER_OUT = auto()
+    GIVE_UP_HAND_BACK = auto()
     # Keep the steps.
     KEEP_BALANCER_OUT = auto()
     KEEP_COPY = auto()
@@ -108,6 +110,8 @@ class Ending(Immutable):
 
     reaction: Reaction
     reason: str = ""
+    blames_server: bool = False
+    """The server that the run has returned fails its clients."""
 
 
 def choose_ending(plan: Plan, number: int, signal: Signal) -> Ending:
@@ -143,8 +147,10 @@ def can_use_detour(plan: Plan, number: int, signal: Signal) -> bool:
 
 
 def _choose_for_blocked_step(plan: Plan, number: int, signal: Signal) -> Ending:
-    """Rules 1 to 3."""
+    """Rules 1 to 3, and 7."""
     reason = f"step {number} was not started: {signal.message}"
+    if plan.steps[number - 1].hands_back:
+        return Ending(Reaction.GIVE_UP_HAND_BACK, signal.message)
     if signal.kind is SignalKind.REJOIN_BLOCKED:
         return Ending(Reaction.KEEP_BALANCER_OUT, reason)
     has_copy = any(step.proof.waits_for_copy for step in plan.steps[: number - 1])
@@ -152,11 +158,13 @@ def _choose_for_blocked_step(plan: Plan, number: int, signal: Signal) -> Ending:
 
 
 def _choose_for_failed_proof(plan: Plan, number: int, failure: str) -> Ending:
-    """Rules 1 and 2."""
+    """Rules 1, 2 and 7."""
     step = plan.steps[number - 1]
     if step.failure_warning:
         warning = join_sentences(f"Step {number} has failed: {failure}", step.failure_warning)
         return Ending(Reaction.CONTINUE_WITH_WARNING, warning)
+    if step.hands_back:
+        return Ending(Reaction.GIVE_UP_HAND_BACK, failure)
     if step.proof.waits_for_copy and not can_roll_back(plan, number):
         return Ending(Reaction.KEEP_COPY, failure)
     return Ending(Reaction.ROLL_BACK, failure)
@@ -172,9 +180,8 @@ def _choose_for_failed_move(plan: Plan, number: int, failure: str) -> Ending:
 
 def _choose_for_failing_server(plan: Plan, number: int, failure: str) -> Ending:
     """Rule 3, for an application server."""
-    if plan.effect.returns_to_service or plan.steps[number - 1].undo is None:
-        return Ending(Reaction.ROLL_BACK, failure)
-    return Ending(Reaction.TAKE_SERVER_OUT, failure)
+    rolls_all_back = plan.effect.returns_to_service or plan.steps[number - 1].undo is None
+    return Ending(Reaction.ROLL_BACK if rolls_all_back else Reaction.TAKE_SERVER_OUT, failure, blames_server=True)
 
 
 def _choose_for_regression(plan: Plan, number: int, signal: Signal) -> Ending:

@@ -7,7 +7,7 @@ from typing import Any
 
 from console.change.engine.client_meter import measure_clients
 from console.change.engine.cluster_lock import ClusterLock
-from console.change.engine.holds import record_maintenance_holds, withdraw_holds
+from console.change.engine.holds import end_priority_holds, record_maintenance_holds, record_server_fault
 from console.change.engine.interrupted import prepare_recovery
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.new_node import clear_spare_flag, save_new_node
@@ -15,7 +15,7 @@ from console.change.engine.preflight import check_new_run
 from console.change.engine.priority_holds import begin_priority_hold
 from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.engine.run import Run, RunRefused
-from console.change.engine.run_ender import CHECK_CLUSTER_HINT
+from console.change.engine.run_ender import CHECK_CLUSTER_HINT, RunResult
 from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import StepRunner
 from console.change.journal import JournalError, events
@@ -67,19 +67,7 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                     outcome, message = await runner.roll_back(step)
                 else:
                     outcome, message = await runner.run(step)
-                if outcome is Outcome.FAILED or (outcome is Outcome.DONE and mode is RunMode.ROLL_BACK):
-                    message += await withdraw_holds(run, cluster, lock)
-                if outcome is Outcome.DONE or runner.ender.are_all_steps_kept:
-                    message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
-                    message += await settle_state_files(run, cluster, lock)
-                    if mode is not RunMode.ROLL_BACK:
-                        message += await clear_spare_flag(run)
-                        note = describe_remaining_clients(run.plan, cluster.poller.snapshot())
-                        run.remaining_clients_note = note if outcome is Outcome.DONE else ""
-                elif runner.ender.has_taken_detour:
-                    message += await record_maintenance_holds(run, cluster, lock, rolled_back=False)
-                elif runner.ender.failure and (advice := _suggest_repair(cluster.poller.snapshot(), run.plan)):
-                    message = join_sentences(message, advice)
+                message = await _record_consequences(run, mode, cluster, lock, runner, (outcome, message))
     except (RunRefused, PlanError, RunTakenOver) as refusal:
         outcome = Outcome.REFUSED
         message = str(refusal)
@@ -89,9 +77,32 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
         earlier = message or runner.ender.failure
         message = join_sentences(earlier, f"Then: {problem}") if earlier else problem
     try:
-        return await _record_end(run, cluster, outcome, runner.primary_drain.add_cut_off_writes(message))
+        return await _record_end(run, cluster, outcome, runner.member_drain.add_cut_off_writes(message))
     finally:
         await lock.close()
+
+
+async def _record_consequences(
+    run: Run, mode: RunMode, cluster: LiveCluster, lock: ClusterLock, runner: StepRunner, result: RunResult
+) -> str:
+    """Store what stays after the steps, such as holds; return the message of the result, with what that adds."""
+    outcome, message = result
+    if outcome is Outcome.FAILED or (outcome is Outcome.DONE and mode is RunMode.ROLL_BACK):
+        message += await end_priority_holds(run, cluster, lock)
+    if runner.ender.has_server_failed:
+        message += await record_server_fault(run, cluster, lock)
+    if outcome is Outcome.DONE or runner.ender.are_all_steps_kept:
+        message += await record_maintenance_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
+        message += await settle_state_files(run, cluster, lock)
+        if mode is not RunMode.ROLL_BACK:
+            message += await clear_spare_flag(run)
+            note = describe_remaining_clients(run.plan, cluster.poller.snapshot())
+            run.remaining_clients_note = note if outcome is Outcome.DONE else ""
+    elif runner.ender.has_taken_detour:
+        message += await record_maintenance_holds(run, cluster, lock, rolled_back=False)
+    elif runner.ender.failure and (advice := _suggest_repair(cluster.poller.snapshot(), run.plan)):
+        message = join_sentences(message, advice)
+    return message
 
 
 async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: ClusterLock) -> int:

@@ -8,13 +8,14 @@ from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.priority_holds import end_priority_hold, roll_back_priority_hold
+from console.change.engine.priority_holds import delete_ended_priority_holds, list_reconfigured_members
 from console.change.engine.run import Run
 from console.change.journal import events
 from console.change.journal.record import format_user_at_host
-from console.change.operations.members.keep_away import is_keep_away_requested
 from console.change.planning.data_wait import MAX_WAIT_S, WAIT_INTERVAL_S
+from console.change.values.operation import list_lasting_freezes
 from console.change.values.plan import Plan, PlannedHold
+from console.cluster.findings.unrepaired_servers import REQUESTS_FAULT, is_out_of_service
 from console.cluster.snapshot import Admin, Health, Hold
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.cluster import PlannedStop
@@ -38,20 +39,45 @@ async def record_maintenance_holds(run: Run, cluster: LiveCluster, lock: Cluster
     store = None if lock.without_lease else cluster.lease_store
     message = await _update_hold(run, cluster, lock, store, rolled_back)
     if store and not rolled_back:
-        message += await end_priority_hold(run, cluster, lock)
+        message += await end_priority_holds(run, cluster, lock)
     if store:  # the next plan depends on them
         await _read_holds(cluster, store)
     return message + await _record_election_blocks(run, lock, store, rolled_back)
 
 
-async def withdraw_holds(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
-    """After a complete rollback, delete what was recorded before the first step; return what to add to the outcome."""
-    if cluster.lease_store is None or not is_keep_away_requested(run.plan.parameters):
+async def end_priority_holds(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
+    """Delete the holds of the priorities that the run or its rollback has set; return what to add to the outcome."""
+    if cluster.lease_store is None or lock.without_lease or not list_reconfigured_members(run.plan):
         return ""
     await _wait_for_holds(cluster, cluster.lease_store)
-    message = await roll_back_priority_hold(run, cluster, lock)
+    message = await delete_ended_priority_holds(run, cluster, lock)
     await _read_holds(cluster, cluster.lease_store)
     return message
+
+
+async def record_server_fault(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
+    """Record that the target is out of service again because it has failed; return what to add to the outcome."""
+    store = None if lock.without_lease else cluster.lease_store
+    snapshot = cluster.poller.snapshot()
+    server = snapshot.find_app_server(run.plan.target)
+    if store is None or server is None or not is_out_of_service(server):
+        return ""
+    state = Admin.DRAIN if Admin.DRAIN in server.admin_states else Admin.MAINT
+    hold = snapshot.find_hold(server.name) or Hold(
+        target=server.name,
+        admin=state,
+        owner=format_user_at_host(),
+        reason=run.confirmation.reason,
+        since=datetime.now(UTC),
+        until=None,
+    )
+    try:
+        await lock.check_held()
+        await store.hold(replace(hold, fault=REQUESTS_FAULT))
+    except (Refused, Unclear, LockLost) as problem:
+        return f"; other consoles will not show its fault: {problem}"
+    await _read_holds(cluster, store)
+    return ""
 
 
 async def refresh_maintenance_holds(cluster: LiveCluster, lock: ClusterLock) -> None:
@@ -167,12 +193,12 @@ async def _record_hold(
 
 async def _record_election_blocks(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:
     operations = (step.undo if rolled_back else step.op for step in run.plan.steps)
-    blocks = [block for operation in operations if operation for block in operation.list_election_freezes()]
+    blocks = list_lasting_freezes(filter(None, operations))
     if store is None or not blocks or run.plan.effect.stops_service:  # a restart ends a freeze
         return ""
     try:
         await lock.check_held()
-        for address, seconds in blocks:
+        for address, seconds in blocks.items():
             until = datetime.now(UTC) + timedelta(seconds=seconds) if seconds else None
             await store.bar(address, until)
     except (Refused, Unclear, LockLost) as problem:

@@ -7,7 +7,7 @@ from functools import partial
 from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock
-from console.change.engine.confirmation import check_recovery_confirmation
+from console.change.engine.confirmation import check_confirmation
 from console.change.engine.holds import refresh_maintenance_holds
 from console.change.engine.lease import release_stale_lease
 from console.change.engine.live_cluster import LiveCluster
@@ -67,6 +67,7 @@ def load_stored_plan(state: RunState, cluster: LiveCluster) -> Plan:
         raise PlanError(
             f"{problem}. Check {state.target}, then run `watchkeeper journal close {state.run_id}`"
         ) from None
+    plan = replace(plan, parameters=find_action(plan.action).complete_options(plan.parameters))
     if not restores_pools(plan):
         return plan
     returned = _list_returned_nodes(state, cluster.journal) | _list_nodes_returned_by_others(state, cluster)
@@ -157,31 +158,31 @@ async def prepare_recovery(run: Run, cluster: LiveCluster, lock: ClusterLock, *,
     observations = await reconcile_run(cluster, run.id, read_for_recovery)
     state = find_interrupted_run(cluster.journal, run.id)
     run.plan = adopt_other_members(run.plan, cluster.poller.snapshot(), cluster.plugins)
-    skips_more = _check_skipped(run, state, cluster)
+    _check_skipped(run, state, cluster)
     first = 1 if roll_back else find_resume_step(run.plan, observations)
     await _report_steps(run, observations, first)
-    judgement = judge_recovery(
+    judged = judge_recovery(
         state, run.plan, observations, cluster.poller.snapshot(), cluster.planner, cluster.plugins, roll_back=roll_back
     )
-    judged = judgement.plan
     if judged.blocking_checks:
         raise RunRefused(describe_blocking_checks(judged.blocking_checks))
-    check_recovery_confirmation(run, lock, judgement, needs_name=skips_more or not roll_back)
+    if not run.was_plan_shown:
+        run.confirmed_plan = judged
+    check_confirmation(run, lock, judged)
     run.plan = replace(run.plan, checks=judged.checks, impact=judged.impact, hold=judged.hold)
     run.has_failed_client_proof = state.outcome is Outcome.PARTIAL and state.verified_step_count == state.step_count
     await report_new_warnings(run)
     return len(observations) if roll_back else first
 
 
-def _check_skipped(run: Run, state: RunState, cluster: LiveCluster) -> bool:
-    """Whether the run skips more load balancers than at first. Raises RunRefused unless exactly these are down now."""
+def _check_skipped(run: Run, state: RunState, cluster: LiveCluster) -> None:
+    """Raises RunRefused unless exactly the load balancers that the run skips are down now."""
     snapshot = cluster.poller.snapshot()
     stored = load_stored_plan(state, cluster)
     current = adapt_stored_plan(stored, snapshot, cluster.plugins)
     if current.hash != run.plan.hash:
         difference = run.plan.describe_difference(current)
         raise RunRefused(f"the cluster has changed since this plan was shown: {difference}. Read the plan again")
-    return current.state_fingerprint != stored.state_fingerprint
 
 
 async def _report_steps(run: Run, observations: Sequence[StepObservation], first: int) -> None:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.change.engine.confirmation import describe_unconfirmed_risk, describe_worsening
+from console.change.engine.confirmation import describe_worsening
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.recovery_plan import list_rollback_steps
 from console.change.engine.run import Run
@@ -15,7 +15,6 @@ from console.change.operations.nodes.host_checks import check_hosts, list_step_i
 from console.change.planning.judgement import has_impact_ahead, judge_operations
 from console.change.values.events import EventKind
 from console.change.values.plan import Check, Step, describe_blocking_checks
-from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 from console.system.waiting import wait_until
@@ -36,11 +35,16 @@ class StepGate:
     async def wait_before_step(self, number: int, first: int) -> str:
         """The step `first`, with which the run has begun, has just been judged, and needs only its precondition."""
         run = self._run
-        remaining = run.plan.steps[number - 1 :]
+        hands_back = run.plan.steps[number - 1].hands_back
+        remaining = (run.plan.steps if hands_back else run.plan.main_steps)[number - 1 :]
         follows_copy = number > first and run.plan.steps[number - 2].proof.waits_for_copy
         if follows_copy and (change := describe_foreign_change(remaining[0], self._cluster.poller.snapshot())):
             return change
-        is_judged = number > first and not run.stopped_by and (follows_copy or has_impact_ahead(run.plan, remaining))
+        if hands_back:  # no earlier judgement has included it
+            is_due = remaining[0].op.causes_election
+        else:
+            is_due = number > first and (follows_copy or has_impact_ahead(run.plan, remaining))
+        is_judged = is_due and not run.stopped_by
         return await self._wait(number, remaining[0], _drop_restoring_steps(remaining) if is_judged else ())
 
     async def wait_before_rollback(self, number: int) -> str:
@@ -81,15 +85,11 @@ class StepGate:
     def _judge(self, steps: Sequence[Step], snapshot: Snapshot, is_rollback: bool) -> str:
         """Holds are not compared again, because no other operator can change them while this run has the lock."""
         run = self._run
-        judged = judge_operations(run.plan, steps, snapshot, self._cluster.planner, is_rollback=is_rollback).plan
+        judged = judge_operations(run.plan, steps, snapshot, self._cluster.planner, is_rollback=is_rollback)
         if lost := set(judged.unreachable_balancers) - set(run.plan.unreachable_balancers):
             return f"{join_names(lost)} can no longer be read, which this plan does not allow for: run it again"
         if judged.impact.is_worse_than(run.plan.impact):
-            current = replace(run.plan, impact=judged.impact)
-            if current.impact.grade is SafetyGrade.UNSAFE:  # the checks would refuse such a plan, whatever is typed
-                return describe_worsening(run.plan, current)
-            if risk := describe_unconfirmed_risk(run, current):
-                return risk
+            return describe_worsening(run.plan, replace(run.plan, impact=judged.impact))
         settled = {check.name for check in run.plan.checks if check.lasts_for_run}
         failed = [check for check in judged.blocking_checks if check.name not in settled]
         if failed and len(steps) > 1:  # what refuses a later step may be gone by then

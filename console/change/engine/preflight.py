@@ -50,7 +50,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     )
     snapshot, fresh = await _plan_on_fresh_data(plan, snapshot, cluster)
     # The judgement makes a second plan, in which a lag that may be gone at the next read does not count.
-    judged = judge_operations(replace(fresh, impact=plan.impact), fresh.steps, snapshot, cluster.planner).plan
+    judged = judge_operations(replace(fresh, impact=plan.impact), fresh.main_steps, snapshot, cluster.planner)
     if failed := fresh.blocking_checks or judged.blocking_checks:
         raise RunRefused(describe_blocking_checks(failed))
     if fresh.impact.is_worse_than(plan.impact):  # perhaps only by such a lag

@@ -5,14 +5,14 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.engine.reconcile import StepObservation, find_resume_step, find_rollback_blocker
-from console.change.journal import RunState, events
+from console.change.journal import RunState
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.operations.pools.unreachable_balancers import (
     find_unreachable_balancers,
     warn_of_unreachable_balancer,
 )
 from console.change.planning.data_wait import PlanFactory
-from console.change.planning.judgement import Judgement, judge_operations
+from console.change.planning.judgement import judge_operations
 from console.change.planning.planner import add_commands
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
@@ -31,72 +31,60 @@ def judge_recovery(
     plugins: PluginInstances,
     *,
     roll_back: bool,
-) -> Judgement:
+) -> Plan:
     """What it would do now to resume a run, or to roll it back. Raises PlanError."""
     if snapshot.expired_lease and snapshot.expired_lease.run == state.run_id:
         snapshot = replace(snapshot, expired_lease=None)  # its own lease is no reason for a warning
     if roll_back:
-        judgement = _judge_rollback(state.run_id, plan, observations, snapshot, planner)
+        judged = _judge_rollback(state.run_id, plan, observations, snapshot, planner)
         # A rollback without a command does not hold up the others; it is reported when its turn comes.
-        judged = replace(judgement.plan, steps=add_commands(judgement.plan, plugins).steps)
+        judged = replace(judged, steps=add_commands(judged, plugins).steps)
     else:
-        judgement = _judge_resume(plan, observations, snapshot, planner)
-        judged = judgement.plan
+        judged = _judge_resume(plan, observations, snapshot, planner)
     # The steps lack these load balancers, also if no operation is left that a new plan would have to check.
     left_out = [
         balancer for balancer in find_unreachable_balancers(snapshot) if balancer.name in plan.unreachable_balancers
     ]
-    judged = replace(judged, checks=tuple(merge_checks(judged.checks, map(warn_of_unreachable_balancer, left_out))))
-    overrules_later_hold = bool(judged.overridden_hold_owner) and _has_later_hold(state, snapshot)
-    return Judgement(plan=judged, does_new_harm=judgement.does_new_harm or overrules_later_hold)
-
-
-def _has_later_hold(state: RunState, snapshot: Snapshot) -> bool:
-    """Whether its target was taken out of service since the run began, and not by the run itself."""
-    hold = snapshot.find_hold(state.target)
-    own = {record.event.owner for record in state.records if isinstance(record.event, events.HoldBegun)}
-    parts = (hold, hold.stop) if hold else ()
-    return any(part and part.since >= state.at and part.owner not in own for part in parts)
+    return replace(judged, checks=tuple(merge_checks(judged.checks, map(warn_of_unreachable_balancer, left_out))))
 
 
 def _judge_resume(
     plan: Plan, observations: Sequence[StepObservation], snapshot: Snapshot, planner: PlanFactory
-) -> Judgement:
+) -> Plan:
     """The plan with the checks and the impact that its remaining steps have now. Raises PlanError."""
     first = find_resume_step(plan, observations)
     remaining = plan.steps[first - 1 :]
     position = f"It continues with step {first}." if remaining else "All its steps are in effect."
     plan = replace(plan, notes=(position, *plan.notes))
-    judgement = judge_operations(plan, remaining, snapshot, planner)
-    if not remaining:
-        return judgement
+    judged = judge_operations(plan, plan.main_steps[first - 1 :], snapshot, planner)
+    if first > len(plan.main_steps):
+        return judged
     if check_resume := find_action(plan.action).check_resume:
         checks = check_resume(drop_pools_of_skipped_balancers(snapshot), plan)
     else:
         checks = planner(snapshot, plan.action, plan.target, plan.parameters).checks
-    return replace(judgement, plan=replace(judgement.plan, checks=tuple(merge_checks(checks, judgement.plan.checks))))
+    return replace(judged, checks=tuple(merge_checks(checks, judged.checks)))
 
 
 def _judge_rollback(
     run_id: str, plan: Plan, observations: Sequence[StepObservation], snapshot: Snapshot, planner: PlanFactory
-) -> Judgement:
+) -> Plan:
     """A plan of its own, whose steps are the rollbacks of the started steps, newest first."""
     steps = tuple(list_rollback_steps(plan, len(observations)))
-    judgement = judge_operations(plan, steps, snapshot, planner, is_rollback=True)
-    checks = judgement.plan.checks
+    judged = judge_operations(plan, steps, snapshot, planner, is_rollback=True)
+    checks = judged.checks
     started = plan.steps[: len(observations)]
     if reason := find_rollback_blocker(plan, observations) or predict_rollback_outage(snapshot, reversed(started)):
         fix = f"`watchkeeper journal resume {run_id}` completes the change, `close {run_id}` ends it here"
         checks = (Check(name="rollback", ok=False, actual=reason, expected="possible", fix=fix), *checks)
-    rollback = replace(
-        judgement.plan,
+    return replace(
+        judged,
         title=f"Roll back {plan.action} {plan.target}".strip(),
         effect=Effect.OTHER,
         checks=checks,
         steps=steps,
         new_node=None,
     )
-    return replace(judgement, plan=rollback)
 
 
 def list_rollback_steps(plan: Plan, last: int) -> Iterator[Step]:

@@ -39,12 +39,8 @@ class Confirmation(Immutable):
     """Run even if the lease cannot be acquired; the cluster's name must be typed then."""
     skip_cooldown: bool = False
     """Run although the replica set has just been changed."""
-    interactive: bool = False
-    """Given by a person, who must have seen the unfinished change before its lease is taken over."""
     is_drill: bool = False
     """Measure the effect of the change on clients."""
-    is_script: bool = False
-    """Given by options, without a terminal: a safe plan then needs no name, whatever it warns of."""
     has_deadline: bool = False
     """`--deadline` was given, perhaps with its default value."""
 
@@ -74,6 +70,7 @@ class Run:
         """As it runs, with the impact at that time."""
         self.confirmed_plan = shown or plan
         """As the operator has read it; a rollback has a plan of its own."""
+        self.was_plan_shown = shown is not None
         self.confirmation = confirmation or Confirmation()
         self.events: list[Event] = []
         self.outcome: Outcome | None = None
@@ -94,8 +91,6 @@ class Run:
         """Why it is not proved that clients are served after it."""
         self.ended_sessions: list[str] = []
         """Clauses on the sessions that its operations have ended."""
-        self.is_followed_at_terminal = False
-        """A person can answer its questions, although it may have been confirmed by options."""
         self.choice: str | None = None
         """The operator's answer to the newest question."""
         self.client_impact: ClientImpact | None = None

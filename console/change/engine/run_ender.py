@@ -14,6 +14,7 @@ from console.change.engine.run import Run
 from console.change.engine.run_guards import RunGuards
 from console.change.engine.way_out import suggest_way_out
 from console.change.journal import events
+from console.change.operations.members.handover import describe_later_hand_back
 from console.change.values.events import EventKind, join_sentences
 from console.cluster.repair.own_faults import find_own_fault
 from console.values.outcome import Outcome
@@ -33,6 +34,10 @@ class RunEnder:
         """All steps stay in effect, although the run is not done."""
         self.has_taken_detour = False
         """The plan of the run then has the hold of its detour."""
+        self.has_server_failed = False
+        """Its target has failed its clients after its return."""
+        self.has_given_up_hand_back = False
+        """The remaining steps are left out."""
         self.warnings: list[str] = []
         """On the failed steps after which the run has continued."""
         self._run = run
@@ -45,6 +50,7 @@ class RunEnder:
         signal = await self._add_facts(number, signal)
         ending = choose_ending(self._run.plan, number, signal)
         reason = ending.reason
+        self.has_server_failed = ending.blames_server
         last = signal.count_started_steps(number)
         match ending.reaction:
             case Reaction.ROLL_BACK:
@@ -61,6 +67,9 @@ class RunEnder:
                 return await self._take_server_out(number, reason)
             case Reaction.TAKE_BALANCER_OUT:
                 return await self._keep_balancer_out(number, reason, rolls_back=True)
+            case Reaction.GIVE_UP_HAND_BACK:
+                await self._give_up_hand_back(number, last, reason)
+                return None
             case Reaction.KEEP_BALANCER_OUT:
                 return await self._keep_balancer_out(number, reason, rolls_back=False)
             case Reaction.KEEP_COPY:
@@ -170,6 +179,20 @@ class RunEnder:
             f"{reason}, so {plan.target} is in maintenance again. "
             f"Find the cause with `watchkeeper logs {plan.target}`; {describe_recovery(self._run, number)}"
         )
+
+    async def _give_up_hand_back(self, number: int, last: int, reason: str) -> None:
+        """Lower the priority again, because the member would otherwise call an election of its own."""
+        await self._run.emit(EventKind.FAILED, number, reason)
+        self.has_given_up_hand_back = True
+        self.warnings.append(f"The Primary was not handed back: {reason}")
+        steps = self._run.plan.steps
+        raised = next(n for n, step in enumerate(steps, 1) if step.hands_back and step.op.configuration_change)
+        if raised <= last:
+            result = await self._rollback.roll_back_one(raised, steps[raised - 1])
+            if not result.is_satisfied:
+                self.warnings.append(f"Step {raised} could not be rolled back: {result.message}")
+                return
+        self.warnings.append(describe_later_hand_back(steps[raised - 1], self._cluster.poller.snapshot()))
 
     async def _keep_balancer_out(self, number: int, reason: str, *, rolls_back: bool) -> RunResult:
         """With `rolls_back`, this step has already let it take addresses."""

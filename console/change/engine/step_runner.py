@@ -14,7 +14,7 @@ from console.change.engine.client_proof import ClientResult
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.ending import Signal, SignalKind, returns_first_server
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.primary_drain import WAY_ON_HINT, PrimaryDrain
+from console.change.engine.member_drain import MemberDrain, suggest_way_on
 from console.change.engine.reconcile import is_step_down_before_stop
 from console.change.engine.remaining_clients import describe_missed_clients
 from console.change.engine.rollback import Rollback
@@ -23,7 +23,9 @@ from console.change.engine.run_ender import CHECK_CLUSTER_HINT, RunEnder, RunRes
 from console.change.engine.run_guards import RunGuards
 from console.change.engine.state_keeper import StateKeeper
 from console.change.engine.step_prover import ServiceDegraded, StepProver
+from console.change.operations.members.handover import adopt_present_primary
 from console.change.operations.members.long_writes import CUT_OFF
+from console.change.operations.pools.failed_servers import returns_failed_server
 from console.change.values.events import join_sentences
 from console.change.values.plan import Detour, Step
 from console.change.values.proof import ProofResult
@@ -43,7 +45,7 @@ class StepRunner:
         self._prover = StepProver(run, cluster, lock, self._sender, self._guards)
         self._rollback = Rollback(run, cluster, self._sender, self._guards, self._prover)
         self.ender = RunEnder(run, cluster, self._guards, self._rollback)
-        self.primary_drain = PrimaryDrain(run, cluster.poller)
+        self.member_drain = MemberDrain(run, cluster.poller)
 
     @property
     def has_sent_operation(self) -> bool:
@@ -63,6 +65,8 @@ class StepRunner:
         for number in range(first, len(self._run.plan.steps) + 1):
             if result := await self._run_step(number, first):
                 return result
+            if self.ender.has_given_up_hand_back:
+                break
         return await self._conclude()
 
     async def roll_back(self, last: int) -> RunResult:
@@ -84,19 +88,23 @@ class StepRunner:
 
     async def _run_step(self, number: int, first: int) -> RunResult | None:
         """The result of the run if it ends at this step; None if it continues."""
-        step = self._run.plan.steps[number - 1]  # a wait for a copy updates the steps after it
+        run = self._run
+        if run.plan.steps[number - 1].hands_back:
+            run.plan = adopt_present_primary(run.plan, self._cluster.poller.snapshot(), self._cluster.plugins)
+        step = run.plan.steps[number - 1]  # a wait for a copy updates the steps after it
         if signal := await self._prepare_step(number, step, first):
             return await self.ender.react(number, signal)
-        async with self._guards.addresses.watch_step(step), self.primary_drain.watch_step(step):
+        async with self._guards.addresses.watch_step(step), self.member_drain.watch_step(step):
             signal = await self._prove_and_watch(number, step)
             return await self.ender.react(number, signal) if signal else None
 
     async def _prepare_step(self, number: int, step: Step, first: int) -> Signal | None:
         """Why this step must not start, after the waits before it; None if it may."""
-        drain = await self.primary_drain.plan_wait(number)
-        if drain and (signal := await self._drain_primary(number, drain)):
-            return signal
-        problem = await self._guards.gate.wait_before_step(number, first - 1 if drain else first)
+        async for wait in self.member_drain.plan_waits(number):
+            if signal := await self._drain_member(number, wait):
+                return signal
+            first = 0  # time has passed, so even the first step is judged again
+        problem = await self._guards.gate.wait_before_step(number, first)
         if not problem and step.op.stopped_service and self._sender.has_restored_state:
             problem = await self._prover.finish_requests(number)
         fault = "" if problem else await self._guards.addresses.find_rejoin_problem(step.op)
@@ -106,14 +114,14 @@ class StepRunner:
             return Signal(SignalKind.STEP_BLOCKED, problem)
         return Signal(SignalKind.REJOIN_BLOCKED, fault) if fault else None
 
-    async def _drain_primary(self, number: int, wait: Step) -> Signal | None:
-        """Why the step-down must not start after this wait; None if it may."""
+    async def _drain_member(self, number: int, wait: Step) -> Signal | None:
+        """Why the step must not start after this wait; None if it may."""
         result = await self._await_proof(self._prover.prove_extra_wait(number, wait))
         if isinstance(result, Signal):
             return result
         if result.is_satisfied or self._run.choice == CUT_OFF:
             return None
-        return Signal(SignalKind.STEP_BLOCKED, join_sentences(result.message, WAY_ON_HINT))
+        return Signal(SignalKind.STEP_BLOCKED, join_sentences(result.message, suggest_way_on(self._run.plan, wait)))
 
     async def _prove_and_watch(self, number: int, step: Step) -> Signal | None:
         """What has gone wrong in this step, or for clients after it; None if nothing has."""
@@ -166,7 +174,8 @@ class StepRunner:
         run = self._run
         guards = self._guards
         if not returns_first_server(run.plan):
-            return await guards.measure_clients(has_failed_before=run.has_failed_client_proof)
+            may_be_own_errors = run.has_failed_client_proof or returns_failed_server(guards.clients.before, run.plan)
+            return await guards.measure_clients(has_failed_before=may_be_own_errors)
         server = guards.service.returned_server or ReturnedServer(name=run.plan.target, before=guards.clients.before)
         result = await guards.clients.measure_first_return(run.plan, server)
         run.client_proof_note = result.note

@@ -283,6 +283,8 @@ class RunbookBegan(RunbookJournalEvent, tag="runbook.began"):
     file: str | None = None
     text: str = ""
     values: Mapping[str, Any] = field(default_factory=dict)
+    defaults_version: int | None = None
+    """Which defaults its actions have; see former_defaults.py."""
 
 
 class RunbookResumed(RunbookJournalEvent, tag="runbook.resumed"): ...

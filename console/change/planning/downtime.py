@@ -97,9 +97,12 @@ def _warn_of_clients(snapshot: Snapshot, plan: Plan) -> Plan:
 
 
 def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str:
-    """Empty if there is none. While some servers are in regular service, it concerns only those that it holds."""
+    """Empty if there is none. While some servers are in regular service, it concerns only those that it holds.
+
+    It also concerns a new server, which the update has left out.
+    """
     holds = list_downtime_holds(snapshot)
-    if has_server_in_regular_service(snapshot):
+    if has_server_in_regular_service(snapshot) and plan.effect is not Effect.ADD:
         holds = [hold for hold in holds if hold.target == plan.target]
     if holds:
         return f"{holds[-1].owner} has begun a planned downtime ({holds[-1].reason})"
@@ -113,4 +116,5 @@ def _may_let_clients_in(snapshot: Snapshot, plan: Plan, op: Operation) -> bool:
         return plan.effect is Effect.DRAIN and server is not None and Admin.MAINT in server.admin_states
     loads_balancer = snapshot.find_balancer_of_service(op.started_service or op.reloaded_service) is not None
     takes_address = op.moves_virtual_address and not op.interrupts_service
-    return op.new_admin_state is Admin.READY or loads_balancer or takes_address
+    starts_server = snapshot.unmanaged_balancer is not None and snapshot.find_server_of_service(op.started_service)
+    return op.new_admin_state is Admin.READY or loads_balancer or takes_address or bool(starts_server)

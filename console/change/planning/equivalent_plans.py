@@ -19,11 +19,12 @@ from msgspec.structs import replace
 
 from console.change.actions.members.candidate import MAX_VOTERS
 from console.change.actions.members.configuration import check_reconfig, check_write_concern, list_even_voter_risks
-from console.change.actions.nodes.service import can_redirect_traffic, find_node
+from console.change.actions.nodes.service import ABSENCE_PARAMETER, can_redirect_traffic, find_node
 from console.change.actions.pools.checks import check_health
 from console.change.operations.balancers.checks import check_handover
 from console.change.operations.balancers.operations import StartOrStopFailoverService
 from console.change.operations.maintenance.operations import ResizeOplog
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER, NO
 from console.change.operations.members.operations import Reconfigure, StepDown
 from console.change.operations.members.stop_checks import check_state_allows_stop
 from console.change.operations.nodes.node_state import is_down
@@ -84,8 +85,8 @@ class EquivalentPlanner(Immutable, kw_only=True):
         is_idle_balancer = not can_redirect_traffic(self.predicted, node) and is_down(self.predicted, name)
         if node.service_state is ServiceState.STOPPED or is_idle_balancer:
             return
-        absence = {key: value for key, value in self.plan.parameters.items() if key == "absence"}
-        plan = self._make_plan("stop", name, absence)
+        absence_s = self.plan.parameters.get(ABSENCE_PARAMETER.name, ABSENCE_PARAMETER.default)
+        plan = self._make_plan("stop", name, {ABSENCE_PARAMETER.name: absence_s, KEEP_AWAY_PARAMETER.name: NO})
         if (member := self.predicted.find_member(name)) and is_seen_up(member):
             state_check = check_state_allows_stop(member)
             plan = replace(plan, checks=tuple(check for check in plan.checks if check != state_check))

@@ -5,14 +5,13 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.change.values.action import Tier
-from console.change.values.operation import Operation
+from console.change.values.operation import Operation, list_lasting_freezes
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.change import Change
 from console.cluster.fault_tolerance.grade import add_risks, grade_change
 from console.cluster.fault_tolerance.impact import Impact, Risk
 from console.cluster.prediction import simulate_priority
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import list_service_nodes
 
 
@@ -28,15 +27,15 @@ def grade_plan(snapshot: Snapshot, plan: Plan, tier: Tier) -> Plan:
         restarted=frozenset(restarted),
         absence_s=float(plan.parameters.get("absence", 0.0)),
         is_brief=tier == "balancer" and plan.hold is None,
-        risks=plan.risks,
+        risks=plan.all_risks,
         reassurance=plan.reassurance,
     )
     return replace(plan, impact=grade_change(change))
 
 
 def grade_new_risks(adapted: Plan, stored: Plan) -> Plan:
-    """The adapted plan of an interrupted run, whose impact includes the risks that the stored one did not have."""
-    risks = [risk for risk in adapted.risks if risk not in stored.risks]
+    """The adapted plan, whose impact includes the risks that it did not have when it was graded or stored."""
+    risks = [risk for risk in adapted.all_risks if risk not in stored.all_risks]
     return replace(adapted, impact=add_risks(stored.impact, risks))
 
 
@@ -50,10 +49,15 @@ def grade_no_change(snapshot: Snapshot, tier: Tier, reassurance: str) -> Impact:
 
 
 def _predict_moments(snapshot: Snapshot, plan: Plan) -> Iterator[Snapshot]:
-    """The snapshot after each operation. A freeze ends by itself, so none predicts it; it counts as priority 0."""
-    for step in plan.steps:
+    """The snapshot after each operation. A freeze ends by itself, so none predicts it; it counts as priority 0.
+
+    A hand-back is left out: it may be hours away, and is judged when its turn comes.
+    """
+    for step in plan.main_steps:
         if (predicted := step.op.predict_snapshot(snapshot)) is not snapshot:
             snapshot = predicted
             yield snapshot
-    if plan.effect is Effect.FREEZE:
-        yield simulate_priority(snapshot, plan.target, 0)
+    freezes = {} if plan.effect.stops_service else list_lasting_freezes(step.op for step in plan.main_steps)
+    for address, seconds in freezes.items():
+        if seconds and (member := snapshot.find_member(address)):
+            yield simulate_priority(snapshot, member.name, 0)

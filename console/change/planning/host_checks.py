@@ -1,7 +1,7 @@
 """What a new plan asks of the hosts: the tests of its steps, and that its facts come from the right machine."""
 
-from console.change.actions.members.dependent_clients import list_client_questions
 from console.change.operations.members.access_checks import check_database_access
+from console.change.operations.members.long_reads import list_client_questions
 from console.change.operations.members.long_writes import find_step_down
 from console.change.operations.nodes.host_checks import check_inspections, list_step_inspections
 from console.change.operations.nodes.shared_service import check_shared_services
@@ -24,9 +24,9 @@ def list_host_inspections(plan: Plan) -> list[Question]:
         questions.insert(0, MachineQuestion(plan.target))
     elif plan.effect is Effect.READY:  # the key of another server would always seem to be the right one
         questions.insert(0, InstallationMachineQuestion(plan.target))
-    if step_down := find_step_down(plan.steps):
+    if step_down := find_step_down(plan.main_steps):
         questions.append(LongWritesQuestion(step_down.address))
-    questions += list_client_questions(plan.steps)
+    questions += list_client_questions(plan.main_steps)
     return list(dict.fromkeys(questions))
 
 

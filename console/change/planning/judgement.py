@@ -11,13 +11,14 @@ immediate rollback of a failed step does not, because it must not wait for a per
 4. The result has the checks of all these plans, their worst impact, and the hold that they would overrule.
 5. A working server that the run itself has drained still counts as a loss, because a rollback would return it.
 6. During an outage, so does a healthy server that the run has started, because a resume would return it.
+7. The steps that hand the Primary back are judged by themselves, by rule 2, when their turn comes.
 
 Example: `start db3` was interrupted, and db3 has become Primary since. The rollback of that start is a stop. It gets
 the checks and the impact of `stop db3` by rule 2, and is refused by rule 3, because it has no step-down.
 """
 
 from collections.abc import Iterator, Sequence
-from itertools import accumulate, pairwise
+from itertools import accumulate
 
 from msgspec.structs import replace
 
@@ -33,37 +34,28 @@ from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold, Step, merge_checks
 from console.cluster.fault_tolerance.change import Change
 from console.cluster.fault_tolerance.grade import grade_change
-from console.cluster.fault_tolerance.impact import Impact, SafetyGrade, find_worst_impact
+from console.cluster.fault_tolerance.impact import Impact, find_worst_impact
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.prediction import simulate_node_started, simulate_server_ready
 from console.cluster.replication.successors import ignore_transient_lag
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
-from console.values.immutable import Immutable
-
-
-class Judgement(Immutable, kw_only=True):
-    """What some operations of a plan would do now."""
-
-    plan: Plan
-    """The same plan, with the checks, the impact and the holds of these operations."""
-    does_new_harm: bool
-    """They do harm that could not be foreseen when the run was confirmed."""
 
 
 def judge_operations(
     plan: Plan, steps: Sequence[Step], snapshot: Snapshot, planner: PlanFactory, *, is_rollback: bool = False
-) -> Judgement:
-    """Judge the operations of `steps`, which are some steps of the plan or their rollbacks.
+) -> Plan:
+    """The plan with the checks, the impact and the holds that `steps` have now: some of its steps, or their rollbacks.
 
     A lag that may be gone at the next read does not count.
     """
     snapshot = ignore_transient_lag(snapshot)
-    own = None if is_rollback else _plan_again(plan, snapshot, planner)
+    hands_back = any(step.hands_back for step in steps)
+    own = None if is_rollback or hands_back else _plan_again(plan, snapshot, planner)
     operations = [step.op for step in steps]
     states = list(accumulate(steps, _predict_step, initial=snapshot))
     checks = list(check_hosts(snapshot, steps))
     equivalents: list[Plan] = []
-    is_new_plan = own is not None and operations == [step.op for step in own.steps]
+    is_new_plan = own is not None and operations == [step.op for step in own.main_steps]
     for op, state in zip(operations, states, strict=False):
         if op.stopped_service and not is_new_plan:
             checks += _check_work_is_moved(state, op.stopped_service)
@@ -88,17 +80,15 @@ def judge_operations(
             if impacts
             else grade_no_change(snapshot, "app", "nothing is taken out of service")
         )
-        has_worsened = False
     else:
         own_impacts = (
             [own.impact, *_assess_from_start(plan, snapshot, planner)] if own and has_impact_ahead(plan, steps) else []
         )
         impact = find_worst_impact([plan.impact, *own_impacts, *impacts])
-        has_worsened = any(fresh.is_worse_than(plan.impact) for fresh in own_impacts)
     owners = (new.overridden_hold_owner for new in (*equivalents, own) if new)
     # The impact of a stop names its effects. Those of a return, such as an election, are only in its notes.
     notes = (note for each in equivalents if not each.effect.takes_out_of_service for note in each.notes)
-    judged = replace(
+    return replace(
         plan,
         checks=tuple(merge_checks((), checks)),
         impact=impact,
@@ -106,10 +96,6 @@ def judge_operations(
         overridden_hold_owner=next(filter(None, owners), ""),
         hold=_choose_hold(plan, own, equivalents, states[-1], is_rollback=is_rollback),
     )
-    is_newly_unsafe = impact.grade is SafetyGrade.UNSAFE and impact.is_worse_than(plan.impact)
-    ends_downtime = any(each.may_end_downtime for each in equivalents) and not plan.may_end_downtime
-    does_new_harm = has_worsened or is_newly_unsafe or ends_downtime or _loses_more_than(plan.impact, states)
-    return Judgement(plan=judged, does_new_harm=does_new_harm)
 
 
 def has_impact_ahead(plan: Plan, steps: Sequence[Step]) -> bool:
@@ -156,7 +142,7 @@ def _assess_lost_cure(plan: Plan, operations: Sequence[Operation], snapshot: Sna
 
 def _speaks_for(own: Plan, op: Operation) -> bool:
     """Rule 1. A step-down counts as the same operation although another successor may be expected now."""
-    has_operation = any(step.op == op or (step.op.moves_primary and op.moves_primary) for step in own.steps)
+    has_operation = any(step.op == op or (step.op.moves_primary and op.moves_primary) for step in own.main_steps)
     return has_operation and not own.blocking_checks
 
 
@@ -192,14 +178,3 @@ def _is_in_service(snapshot: Snapshot, name: str) -> bool:
     node = snapshot.find_node(name)
     is_stopped = node is not None and node.service_state is ServiceState.STOPPED
     return not is_stopped and (server is None or server.admin_states <= {Admin.READY})
-
-
-def _loses_more_than(confirmed: Impact, states: Sequence[Snapshot]) -> bool:
-    """Whether an operation leaves fewer servers or spare members than there were, before the run or by its plan."""
-    for before, after in pairwise(map(measure_redundancy, states)):
-        accepted = (before, confirmed.before, confirmed.after)
-        has_fewer_servers = all(after.servers_up < other.servers_up for other in accepted)
-        has_fewer_members = all(after.tolerated_losses < other.tolerated_losses for other in accepted)
-        if has_fewer_servers or has_fewer_members or (before.can_write and not after.can_write):
-            return True
-    return False

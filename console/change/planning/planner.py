@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.members.dependent_clients import check_dependent_clients
+from console.change.actions.members.dependent_clients import warn_of_dependent_clients
 from console.change.actions.members.tagged_reads import warn_of_lost_tags
 from console.change.actions.nodes.boot_check import check_start_at_boot
 from console.change.actions.nodes.installation_checks import add_installation_checks
@@ -14,6 +14,7 @@ from console.change.actions.pools.ended_sessions import warn_of_ended_sessions
 from console.change.journal.record import format_user_at_host
 from console.change.operations.members.long_writes import warn_of_long_writes
 from console.change.operations.pools.abilities import check_capabilities
+from console.change.operations.pools.failed_servers import warn_of_failed_server
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.operations.pools.traffic_notes import list_kept_connection_notes
 from console.change.planning.downtime import apply_downtime_rules
@@ -49,7 +50,7 @@ def make_plan(
     if not target and action.needs_target:
         raise PlanError(f"{name} needs a target; there are: {', '.join(action.list_targets(snapshot)) or 'none'}")
     try:
-        plan = action.make_plan(snapshot, target, action.parse_parameters(parameters))
+        plan = action.make_plan(snapshot, target, parameters)
     except PlanError as error:
         if error.unknown_name == target and (suggestion := suggest_node_of_same_machine(snapshot, action, target)):
             raise PlanError(suggestion, unknown_name=target) from None
@@ -62,8 +63,9 @@ def make_plan(
     plan = warn_of_long_writes(snapshot, plan)
     plan = warn_of_ended_sessions(snapshot, plan)
     plan = replace(plan, notes=(*plan.notes, *list_kept_connection_notes(snapshot, plan)))
-    plan = replace(plan, checks=(*plan.checks, *check_dependent_clients(snapshot, plan)))
+    plan = warn_of_dependent_clients(snapshot, plan)
     plan = warn_of_lost_tags(snapshot, plan)
+    plan = warn_of_failed_server(snapshot, plan)
     plan = apply_downtime_rules(snapshot, plan)
     plan = replace(plan, checks=(*plan.checks, *check_unread_data(snapshot, plan, plugins.installation_readers)))
     if (node := snapshot.find_node(plan.target)) and "app" in node.roles:
@@ -156,7 +158,8 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
 def check_lease_takeover(holder: Lease | Holder) -> Check:
     """The warning that a plan takes over the expired lease of an unfinished change."""
     value = f"{clean(holder.says)} by {holder.owner} (run {holder.run}); its expired lease will be taken over"
-    return Check(name="unfinished changes", ok=False, actual=value, expected="none", is_warning_only=True)
+    name = "unfinished changes"
+    return Check(name=name, ok=False, actual=value, expected="none", is_warning_only=True, takes_over_lease=True)
 
 
 def describe_lease_holder(snapshot: Snapshot) -> str:

@@ -23,6 +23,7 @@ def check_running_syncs(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
                 expected="not disturbed",
                 fix=f"if this can wait, run it when {member.name} is SECONDARY",
                 is_warning_only=True,
+                is_harm=True,
             )
 
 

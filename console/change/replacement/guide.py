@@ -9,13 +9,14 @@ from typing import Protocol
 
 from msgspec.structs import replace
 
+from console.change.actions.members.member_settings import find_present_settings
 from console.change.file_update import FileUpdate
 from console.change.journal import JournalError
 from console.change.journal.record import Record
 from console.change.replacement import file_edits, host_work
 from console.change.replacement.host_work import HostWork
 from console.change.replacement.machines import Replacement, require_all_roles
-from console.change.replacement.old_member import find_past_settings, find_present_settings
+from console.change.replacement.old_member import find_past_settings
 from console.change.replacement.steps import ReplacementStep, Task, list_steps
 from console.cluster.findings.unfinished_runs import RECOVERY_ADVICE, has_unfinished_run
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
-from console.change.replacement.old_member import describe_special_settings, find_present_settings
+from console.change.actions.members.member_settings import describe_special_settings, find_present_settings
 from console.change.runbook.machines import list_nodes_in_service, list_possible_nodes_in_service
 from console.change.values.listing import format_limited_names
 from console.cluster.identity.address import normalize_host
@@ -153,6 +153,6 @@ def _check_pair(snapshot: Snapshot, role: str, old: NodeLine, new: NodeLine | No
     settings = find_present_settings(snapshot, old.name) if role == "member" else None
     if settings and (special := describe_special_settings(settings)):
         raise OperatorError(
-            f"{old.name} is {special}, but its replacement would be an ordinary "
-            f"member. If you want that, run `remove-member {old.name}` first"
+            f"{old.name} is {special}, which its replacement cannot get. "
+            f"For an ordinary member, run `remove-member {old.name}` and `add-secondary` first"
         )

@@ -15,14 +15,12 @@ from enum import Enum, auto
 
 from msgspec.structs import replace
 
-from console.change.actions.members.add_secondary import choose_parameters_like, format_tags
+from console.change.actions.members.member_settings import choose_parameters_like, describe_special_settings
 from console.change.actions.pools.add_server import LIKE_PARAMETER, list_backends_without_server
 from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
-from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
 from console.change.operations.members.member_state import HEALTHY_STATES
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.replacement.machines import NodePair, Replacement, list_switch_off_warnings
-from console.change.replacement.old_member import describe_special_settings
 from console.change.values.action import ParameterValue
 from console.cluster.findings.signs_of_life import gives_no_sign_of_life
 from console.cluster.removed_nodes import describe_possible_clients, is_in_use, is_member_off
@@ -75,8 +73,6 @@ def list_steps(replacement: Replacement, snapshot: Snapshot, old_member: MemberC
         leaves_first = is_lost or bool(member and member.configured and is_unreachable_by_all(member))
         (steps if leaves_first else last_steps).extend(_retire_member(snapshot, pair.old, is_lost=is_lost))
         steps.append(_add_member(snapshot, pair, old_member))
-        if old_member and old_member.priority > 1:
-            steps.append(_raise_priority(snapshot, pair, old_member.priority))
     if pair := pairs.get("app"):
         steps.append(_add_server(snapshot, pair))
         (steps if is_lost else last_steps).append(_remove_server(snapshot, pair.old))
@@ -122,43 +118,28 @@ def _add_member(snapshot: Snapshot, pair: NodePair, old: MemberConfig | None) ->
     step = ReplacementStep(f"Add the member {name}", action="add-secondary", target=name)
     member = snapshot.find_member(name)
     if member is None or not member.configured:
-        settings, note = _choose_member_settings(pair.old, old)
-        if is_in_use(snapshot, pair.old, "member"):
-            note += f" The set has one more vote until {pair.old} is removed."
-        return replace(step, parameters={"votes": 1, **settings}, note=note.strip())
+        return _copy_settings(snapshot, step, pair.old, old)
     if not (member.up and member.state in HEALTHY_STATES):
         return replace(step, obstacle=f"{name} is {member.state}. Wait until it is SECONDARY; see `logs {name}`.")
-    if not member.votes:
+    if not member.votes and old and old.votes:
         return replace(step, obstacle=f"{name} has no vote. Run `remove-member {name}`, so that it is added again.")
     return replace(step, is_done=True)
 
 
-def _choose_member_settings(old_name: str, old: MemberConfig | None) -> tuple[dict[str, ParameterValue], str]:
-    """The parameters of `add-secondary`, and a note that names them, or the difference."""
-    ordinary = "Its successor gets a vote, priority 1 and no tags; for other settings, run `add-secondary` yourself."
+def _copy_settings(
+    snapshot: Snapshot, step: ReplacementStep, old_name: str, old: MemberConfig | None
+) -> ReplacementStep:
+    """The step with the options that give the new member the settings of the old one; blocked if that is impossible."""
+    way_on = f"Run `add-secondary {step.target}` with the settings that you want."
     if old is None:
-        return {}, f"The settings of {old_name} are unknown, because its removal is not in this journal. {ordinary}"
+        unknown = f"The settings of {old_name} are unknown, because its removal is not in this journal."
+        return replace(step, obstacle=f"{unknown} {way_on}")
     if special := describe_special_settings(old):
-        return {}, f"{old_name} was {special}. {ordinary}"
-    settings = choose_parameters_like(old)
-    tags = f"the tags {format_tags(old)}" if old.tags else "no tags"
-    return settings, f"Like {old_name}, it gets priority {old.priority:g} and {tags}." if settings else ""
-
-
-def _raise_priority(snapshot: Snapshot, pair: NodePair, priority: float) -> ReplacementStep:
-    """A step of its own, because it can move the Primary. Any priority but the first one is a choice.
-
-    A member that will be preferred becomes Primary first. It would otherwise call an election during a later step.
-    """
-    member = snapshot.find_member(pair.new)
-    is_done = bool(member and member.configured and member.votes and member.priority != 1)
-    title = f"Give {pair.new} the priority of {pair.old}"
-    primary = snapshot.replica_set.primary
-    can_stay_primary = member and all(other.priority <= member.priority for other in snapshot.replica_set.members)
-    if not is_done and can_stay_primary and primary and primary is not member:
-        note = f"With priority {priority:g}, {pair.new} would call an election, so {primary.name} hands over first."
-        return ReplacementStep(title, action="step-down", target=primary.name, parameters={"to": pair.new}, note=note)
-    return ReplacementStep(title, is_done, "set-priority", pair.new, {"priority": priority})
+        return replace(step, obstacle=f"{old_name} was {special}, which {step.target} cannot get. {way_on}")
+    note = f"It gets the settings of {old_name}."
+    if old.votes and is_in_use(snapshot, old_name, "member"):
+        note += f" The set has one more vote until {old_name} is removed."
+    return replace(step, parameters=choose_parameters_like(old), note=note)
 
 
 def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[ReplacementStep]:
@@ -167,7 +148,7 @@ def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[
     removal = ReplacementStep(f"Remove the member {name}", is_removed, "remove-member", name)
     if member and member.writable:
         note = f"{name} is the Primary, so it steps down first."
-        yield replace(removal, action="step-down", parameters={KEEP_AWAY_PARAMETER.name: YES}, note=note)
+        yield replace(removal, action="step-down", note=note)
     elif snapshot.replica_set.primary is None:
         way_on = "Start the other members. If most of them are lost for good, run the runbook `recover-majority`."
         yield replace(removal, obstacle=f"The replica set has no Primary. {way_on}")

@@ -56,7 +56,6 @@ class RequiredConfirmation(Immutable, kw_only=True):
             plan_hash=self.plan.hash,
             without_lease=self.without_lease,
             skip_cooldown=self.skip_cooldown,
-            interactive=True,
         )
 
 

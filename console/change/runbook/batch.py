@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
+from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
 from console.change.planning.registry import find_action
 from console.change.runbook.format import Runbook
 from console.change.runbook.parameters import NUMERIC_TYPES
@@ -28,21 +28,23 @@ def make_batch_runbook(snapshot: Snapshot, name: str, targets: Sequence[str]) ->
             f"{name} is not possible for {', '.join(unknown)}; possible targets: {', '.join(possible) or 'none'}"
         )
     per_target = [action.list_parameters(snapshot, target) for target in targets]
-    if any(KEEP_AWAY_PARAMETER in accepted for accepted in per_target):  # it changes nothing for the other targets
-        per_target = [(*accepted, KEEP_AWAY_PARAMETER) for accepted in per_target]
+    if any(MEANWHILE_PARAMETER in accepted for accepted in per_target):  # it changes nothing for the other targets
+        per_target = [(*accepted, MEANWHILE_PARAMETER) for accepted in per_target]
     shared = [parameter for parameter in action.parameters if all(parameter in accepted for accepted in per_target)]
     text = "\n".join(_render_toml(name, list(dict.fromkeys(targets)), shared))
     return Runbook.decode(f"{name}-{len(targets)}", text, Path(f"{name}-{len(targets)}.toml"))
 
 
 def is_batch_runbook(runbook: Runbook) -> bool:
-    """Whether `make_batch_runbook` writes exactly this runbook."""
+    """Whether `make_batch_runbook` writes exactly the stages of this runbook."""
     stages = runbook.table.stages
     names = {parameter.name for parameter in runbook.table.parameters}
     if not stages or not stages[0].action or runbook.name != f"{stages[0].action}-{len(stages)}":
         return False
     shared = [parameter for parameter in find_action(stages[0].action).parameters if parameter.name in names]
-    return runbook.text == "\n".join(_render_toml(stages[0].action, [stage.on for stage in stages], shared))
+    text = "\n".join(_render_toml(stages[0].action, [stage.on for stage in stages], shared))
+    expected, written = (Runbook.decode(runbook.name, each, runbook.path) for each in (text, runbook.text))
+    return written.table.stages == expected.table.stages
 
 
 def _render_toml(name: str, targets: Sequence[str], shared: Sequence[Parameter]) -> Iterator[str]:
@@ -72,6 +74,6 @@ def _make_field(parameter: Parameter) -> tuple[str, str]:
     """Default and description, as in the form for one target; `0: unchanged` becomes an empty field."""
     default = parameter.format_value(parameter.default)
     description = parameter.hint or ", ".join(parameter.choices) or parameter.description
-    if parameter.default_description:
+    if parameter.default_description or parameter.propose_value:
         return _quote(""), f"{description}; empty: {parameter.default_description}"
     return default if parameter.value_type in (int, float) else _quote(default), description

@@ -58,6 +58,7 @@ from console.change.runbook.stage_keys import get_stage_title, list_stages
 from console.change.sharing.sharing import RunTakenOver
 from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
 from console.change.values.events import join_sentences
+from console.change.values.former_defaults import DEFAULTS_VERSION
 from console.change.values.plan import PlanError
 from console.system.tasks import TaskOwner, run_together
 from console.values.outcome import Outcome
@@ -89,12 +90,18 @@ class RunbookRun:
         values: Mapping[str, ParameterValue],
         reason: str,
     ) -> RunbookRun:
-        """Start a new run and journal it. Raises JournalError or PlanError."""
+        """Start a new run and journal it. Raises JournalError, PlanError or RunbookError."""
         journal = require_journal(session)
         check_no_runbook_is_running(session)
+        values = runbook.copy_member_settings(values, session.snapshot)
         id = secrets.token_hex(4)
         start = events.RunbookBegan(
-            runbook_id=id, name=runbook.name, file=runbook.path.name, text=runbook.text, values=values
+            runbook_id=id,
+            name=runbook.name,
+            file=runbook.path.name,
+            text=runbook.text,
+            values=values,
+            defaults_version=DEFAULTS_VERSION,
         )
         record = await journal.write(start, reason=reason)
         return cls(session, operator, get_runbook_run([record], id))
@@ -194,13 +201,14 @@ class RunbookRun:
             return
         if problem := await self._end_downtime():
             yield RunbookEvent(kind="changed", message=problem)
-        outcome = Outcome.ROLLED_BACK if self.progress.is_rolling_back else Outcome.DONE
-        await self._record_end(outcome)
         progress = self.progress
+        outcome, omission = _choose_outcome(progress)
+        await self._record_end(outcome, omission)
         snapshot = self._context.session.snapshot
         notes = (describe_remaining_clients(plan, snapshot) for plan in self._stage.completed_plans)
         progress.client_notes = list(filter(None, notes))
-        sentences = [f"{progress.runbook.table.title}: {outcome}", *progress.drill_summaries, *progress.client_notes]
+        result = f"{progress.runbook.table.title}: {outcome}"
+        sentences = [*filter(None, (result, omission)), *progress.drill_summaries, *progress.client_notes]
         if self._has_kept_work:
             sentences.append("What clients may have used stays installed")
         yield RunbookEvent(kind="finished", message=reduce(join_sentences, sentences))
@@ -208,6 +216,8 @@ class RunbookRun:
     async def _end_downtime(self) -> str:
         """End the marks of the holds that stay; return why that has failed."""
         progress = self.progress
+        if progress.runbook.has_manual_downtime and not progress.runbook.has_downtime:
+            return await self._context.session.record_manual_downtime(progress.reason, lasts=False)
         if not progress.runbook.has_downtime:
             return ""
         changes = list_newest_changes(progress, read_change_records(self._context.journal, progress))
@@ -394,3 +404,12 @@ class RunbookRun:
         word = events.RUNBOOK_OUTCOME_WORDS.get(outcome, str(outcome))
         state = self._context.cluster_state
         await self._context.record(events.RunbookFinished(outcome=word, message=message, cluster_state=state))
+
+
+def _choose_outcome(progress: RunbookProgress) -> tuple[Outcome, str]:
+    """The outcome of a run that has reached its end, and the sentence on what it has left undone, if anything."""
+    if progress.is_rolling_back:
+        return Outcome.ROLLED_BACK, ""
+    if skipped := progress.skipped_work:
+        return Outcome.INCOMPLETE, f"Skipped: {', '.join(skipped)}"
+    return Outcome.DONE, ""

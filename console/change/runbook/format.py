@@ -15,6 +15,11 @@ from pathlib import Path
 
 import msgspec
 
+from console.change.actions.members.member_settings import (
+    choose_parameters_like,
+    describe_special_settings,
+    find_present_settings,
+)
 from console.change.planning.registry import find_action
 from console.change.runbook.certificates import TLS_SELECTORS
 from console.change.runbook.conditions import (
@@ -55,7 +60,7 @@ STAGE_KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "only": ("each",),
     "also": ("each",),
     "approval": ("action", "question", "manual"),
-    "downtime": ("action", "question"),
+    "downtime": ("action", "question", "manual"),
     "rollback": ("manual",),
     "unless": tuple(kind for kind in STAGE_KINDS if kind != "each"),
 }
@@ -107,7 +112,7 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     approval: bool = False
     """Another user must approve the stage in their own console."""
     downtime: bool = False
-    """A question asks for the consent to a planned downtime; an action is a part of that downtime."""
+    """A question asks for the consent to a planned downtime; an action or a manual task is a part of it."""
     rollback: str = ""
     """Manual task that reverses this one."""
 
@@ -241,6 +246,11 @@ class Runbook:
     def has_downtime(self) -> bool:
         return any(stage.asks_for_downtime for stage in self.table.stages)
 
+    @property
+    def has_manual_downtime(self) -> bool:
+        """Whether the operator keeps clients out, and the run only records that."""
+        return any(stage.downtime and stage.manual for _, stage in _walk_stages("$", self.table.stages))
+
     def list_questions(self, snapshot: Snapshot, values: Mapping[str, object]) -> list[Question]:
         """What a dry run must inspect for the selectors, and for the conditions on the whole cluster."""
         stages = (stage for _, stage in _walk_stages("$", self.table.stages))
@@ -262,6 +272,23 @@ class Runbook:
         """Check node names in parameters. Raises RunbookError with the nearest name."""
         for parameter in self.table.parameters:
             parameter.check_node_name(values[parameter.name], snapshot)
+
+    def copy_member_settings(
+        self, values: Mapping[str, ParameterValue], snapshot: Snapshot
+    ) -> dict[str, ParameterValue]:
+        """The values, with those that `like` takes from a member while it is still in the set. Raises RunbookError."""
+        copied = dict(values)
+        for parameter in (parameter for parameter in self.table.parameters if parameter.like):
+            name = str(values[parameter.like])
+            settings = find_present_settings(snapshot, name)
+            if settings is None:
+                raise RunbookError(f"Cannot read the settings of {name}. Try again when the replica set answers")
+            if special := describe_special_settings(settings):
+                way_on = "For an ordinary member, run `remove-member` and `add-secondary`"
+                raise RunbookError(f"{name} is {special}, which a new member cannot get. {way_on}")
+            if values[parameter.name] == "":
+                copied[parameter.name] = choose_parameters_like(settings).get(parameter.name, "")
+        return copied
 
     def resolve_rehearsal_values(
         self, given: Mapping[str, ParameterValue], snapshot: Snapshot
@@ -351,11 +378,8 @@ def _add_descriptions(table: RunbookTable, sections: Iterable[TextSection]) -> d
 
 
 def _validate(table: RunbookTable) -> None:
+    _check_parameters(table.parameters)
     names = [parameter.name for parameter in table.parameters]
-    for index, name in enumerate(names):
-        path = f"$.parameters[{index}].name"
-        if name in names[:index] or name == TARGET_PARAMETER:
-            raise InvalidValueError(path, f"the name '{name}' is already in use")
     if not table.stages:
         raise InvalidValueError("$.stages", "at least one stage is required")
     if table.rehearsal.until:
@@ -375,13 +399,25 @@ def _validate(table: RunbookTable) -> None:
     _check_downtime(table.stages)
 
 
+def _check_parameters(parameters: list[ParameterTable]) -> None:
+    names = [parameter.name for parameter in parameters]
+    member_names = [parameter.name for parameter in parameters if parameter.type in ("member", "secondary")]
+    for index, parameter in enumerate(parameters):
+        if parameter.name in names[:index] or parameter.name == TARGET_PARAMETER:
+            raise InvalidValueError(f"$.parameters[{index}].name", f"the name '{parameter.name}' is already in use")
+        if parameter.like:
+            _check_known(f"$.parameters[{index}].like", parameter.like, member_names, "parameter for a member")
+
+
 def _check_downtime(stages: list[StageTable]) -> None:
     has_question = False
     for path, stage in _walk_stages("$", stages):
         if stage.asks_for_downtime and stage in stages:
             has_question = True
+        elif stage.manual:
+            continue
         elif stage.downtime and stage.action not in DOWNTIME_ACTIONS:
-            problem = "allowed only with maint, ready, or a question outside an `each`"
+            problem = "allowed only with maint, ready, a manual task, or a question outside an `each`"
             raise InvalidValueError(f"{path}.downtime", problem)
         elif stage.downtime and not has_question:
             raise InvalidValueError(f"{path}.downtime", "needs an earlier question with `downtime = true`")

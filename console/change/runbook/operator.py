@@ -168,6 +168,8 @@ class StageQuestion(Immutable, kw_only=True):
     """Why the manual task would harm clients."""
     lease_warning: str = ""
     """Why the plan would return its node without the lease; empty if it would not."""
+    cooldown_warning: str = ""
+    """The recent change of the replica set that this run has not made; empty if the plan follows none."""
     shown_plan: ShownPlan | None = None
     """Follows the plan while the question is open; None for the stored plan of an interrupted run."""
     name_to_type: str | None = None
@@ -185,15 +187,18 @@ class StageQuestion(Immutable, kw_only=True):
 
     @property
     def required_confirmation(self) -> RequiredConfirmation:
-        """For a question with a plan. There is no cooldown: the previous stage may have just changed the set."""
+        """For a question with a plan. A change of the set by an earlier stage causes no cooldown."""
         assert self.plan is not None
         required = RequiredConfirmation(plan=self.plan, text_to_type=self.plan.text_to_type, skip_cooldown=True)
         warning = self.lease_warning
         if self.task.stage.without_lease:
             warning = "This stage runs even without the lease. Make sure that no other change is running."
-        if not warning:
-            return required
-        return replace(required, text_to_type=self.plan.cluster, warning=warning, without_lease=True)
+        if warning:
+            return replace(required, text_to_type=self.plan.cluster, warning=warning, without_lease=True)
+        if self.cooldown_warning:
+            name = self.plan.text_to_type or self.plan.cluster
+            return replace(required, text_to_type=name, warning=self.cooldown_warning)
+        return required
 
     def confirm(self, reason: str, typed_text: str) -> Answer | None:
         """The answer of a person who continues; None if the text is not the one that is asked for."""
@@ -211,7 +216,7 @@ class Answer(Immutable, kw_only=True):
 
     choice: OperatorChoice
     reason: str = ""
-    """Reason for skipping a stage."""
+    """Why a stage is skipped, or why the options of a command stop the run."""
     confirmation: Confirmation | None = None
 
 
@@ -259,5 +264,7 @@ class RunbookSession(PlanningSession, Protocol):
     def undo(self, run: str, confirmation: Confirmation, shown: Plan | None = None) -> Run: ...
     async def restore_held_servers(self, reason: str) -> tuple[Outcome, str] | None: ...
     async def end_downtime(self, plan: Plan, reason: str) -> str: ...
+
+    async def record_manual_downtime(self, reason: str, *, lasts: bool) -> str: ...
     def list_unfinished_runs(self) -> list[RunState]: ...
     async def read_recovery_plan(self, run: str, *, roll_back: bool) -> Plan: ...

@@ -84,6 +84,8 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """None: a value is required; an empty text: the value can be left out, also a number."""
     choices: list[str] = msgspec.field(default_factory=list)
     required_unless: list[str] = msgspec.field(default_factory=list)
+    like: str = ""
+    """The name of a parameter for a member. If this one is empty, it gets that member's setting of the same name."""
 
     def resolve_value(self, given: Mapping[str, ParameterValue]) -> ParameterValue:
         """The given value or the default. Raises RunbookError."""

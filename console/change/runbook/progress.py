@@ -10,9 +10,13 @@ from typing import Any
 import msgspec
 
 from console.change.journal import Journal, Record, events
+from console.change.journal.run_state import list_past_changes
+from console.change.planning.registry import find_action
 from console.change.runbook.error import RunbookError
-from console.change.runbook.format import Runbook
+from console.change.runbook.format import Runbook, fill_placeholders
+from console.change.runbook.stage_keys import find_stage_position, get_stage_title, list_stage_positions
 from console.change.values.action import ParameterValue, ReverseAction
+from console.change.values.former_defaults import FORMER_DEFAULTS
 from console.change.values.plan import PlanError
 from console.cluster.text import pluralize
 from console.ports.protocols import MALFORMED
@@ -86,6 +90,14 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     def is_stage_completed(self, key: str) -> bool:
         """Whether the stage is completed, skipped or left out."""
         return self.stage_outcomes.get(key) in COMPLETED_OUTCOMES
+
+    @property
+    def skipped_work(self) -> list[str]:
+        """The titles of the changes and manual tasks that the operator has skipped."""
+        skipped = (key for key, outcome in self.stage_outcomes.items() if outcome == "skipped")
+        positions = {key: find_stage_position(self.runbook, key) for key in skipped}
+        keys = (key for key, position in positions.items() if position and position.stage.kind in ("action", "manual"))
+        return [get_stage_title(self.runbook, key) for key in keys]
 
     def apply(self, event: events.RunbookJournalEvent, at: datetime) -> None:
         """Update the progress from one event, when it is written or read."""
@@ -201,10 +213,30 @@ def read_change_records(journal: Journal, run: RunbookProgress) -> list[Record]:
     return older + records
 
 
+def has_changed_something(journal: Journal, run: RunbookProgress) -> bool:
+    """Whether a manual task was done, or a change was sent and not rolled back at once. Raises JournalError."""
+    done = (find_stage_position(run.runbook, key) for key, outcome in run.stage_outcomes.items() if outcome == "done")
+    if any(position and position.stage.manual for position in done):
+        return True
+    changes = list_past_changes(read_change_records(journal, run))
+    return any(change.has_sent_changes and change.outcome is not Outcome.FAILED for change in changes)
+
+
 def decode_runbook(start: events.RunbookBegan) -> Runbook:
     """The runbook of a run. Raises RunbookError if this version cannot read it."""
     file = Path(start.file or f"{start.name}.toml")  # TOML or Markdown, by its suffix
-    return Runbook.decode(start.name, start.text, file)
+    runbook = Runbook.decode(start.name, start.text, file)
+    if start.defaults_version is None:
+        _fill_in_former_defaults(runbook, start.values)
+    return runbook
+
+
+def _fill_in_former_defaults(runbook: Runbook, values: Mapping[str, ParameterValue]) -> None:
+    """Give each stage the options that it has left to the defaults, also by an empty parameter."""
+    for _, _, stage in list_stage_positions(runbook):
+        if stage.action:
+            given = {name: text for name, text in stage.parameters.items() if fill_placeholders(str(text), values)}
+            stage.parameters |= find_action(stage.action).complete_options(given, FORMER_DEFAULTS)
 
 
 def _make_progress(start: events.RunbookBegan, record: Record) -> RunbookProgress:

@@ -84,7 +84,7 @@ def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Sn
 
 def _make_lasting_proof(plan: Plan, progress: RunbookProgress, snapshot: Snapshot) -> Proof | None:
     """Without the stop of its target, because a reboot may start that again."""
-    steps = [step for step in plan.steps if not _stops_target(plan, step)]
+    steps = [step for step in plan.main_steps if not _stops_target(plan, step)]
     proof = steps[-1].op.make_recheck_proof(steps[-1].proof) if steps else None
     lasting: Proof | None = drop_balancers(proof, _list_withdrawn_balancers(progress, snapshot), substitute=None)
     return lasting
@@ -119,7 +119,7 @@ def _list_manual_rollbacks(progress: RunbookProgress) -> Iterator[PendingRollbac
             continue
         title = get_stage_title(progress.runbook, key)
         target = key.partition("/")[2].rpartition("/")[0]
-        stage = StageTable(name=position.stage.name, manual=position.stage.rollback)
+        stage = StageTable(name=position.stage.name, manual=position.stage.rollback, downtime=position.stage.downtime)
         values = {**progress.parameter_values, TARGET_PARAMETER: target}
         task = StageTask(key=f"back/{key}/{MANUAL_KEY}", stage=stage, target=target, values=values)
         yield PendingRollback(key=key, description=f"roll back '{title}'", task=task)

@@ -18,7 +18,7 @@ from console.change.runbook.conditions import find_host, list_condition_question
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.downtime import has_consent, is_confirmed_by_consent
 from console.change.runbook.error import ClusterChangedWhileAsking, RollbackRequested, RunStopped, StageError
-from console.change.runbook.format import PLACEHOLDER_PATTERN
+from console.change.runbook.format import PLACEHOLDER_PATTERN, StageTable
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
     DEFAULT_CHOICES,
@@ -76,7 +76,7 @@ class StageRunner:
             reached = replace(reached, boot_id=node.boot_id if node else "")
         await self._context.record(reached)
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
-        for change in postponed:
+        for change in (*postponed, *await self._follow_manual_downtime(stage)):
             await self._context.record(events.OutsideChangeNoticed(stage=task.key, message=change))
             yield RunbookEvent(kind="changed", task=task, message=change)
         await self._check_reboot(task, snapshot)
@@ -108,6 +108,13 @@ class StageRunner:
                 yield event
         await self._context.record_stage_end(task, "done", message, changed, has_warning=has_warning)
         yield RunbookEvent(kind="done", task=task, message=task.title)
+
+    async def _follow_manual_downtime(self, stage: StageTable) -> list[str]:
+        """Show all consoles whether this manual task is a part of a downtime; return why that has failed, if it has."""
+        if not (stage.manual and self._progress.runbook.has_manual_downtime):
+            return []
+        problem = await self._session.record_manual_downtime(self._progress.reason, lasts=stage.downtime)
+        return [problem] if problem else []
 
     async def _read_before(self, task: StageTask) -> Snapshot:
         """A check, a plan and an answer each have a full read of their own; `unless` has only this one."""
@@ -166,10 +173,9 @@ class StageRunner:
         self.state_accepted = False
         return snapshot, ()
 
-    async def _compare_after_waiting(self, task: StageTask, confirmation: Confirmation) -> None:
-        """A person may have needed hours to confirm or approve a plan. Raises StageError."""
-        if confirmation.interactive or task.stage.approval:
-            await self._compare(task)
+    async def _compare_after_waiting(self, task: StageTask) -> None:
+        """Compare the cluster again, because a confirmation or an approval may have taken hours. Raises StageError."""
+        await self._compare(task)
         if self.cancelled:
             raise StageError("not started")
 
@@ -207,13 +213,13 @@ class StageRunner:
         question = StageQuestion(
             kind=kind, task=task, message=text, choices=self._choices, target_details=facts, warning=warning
         )
-        if task.stage.downtime:
+        if task.stage.asks_for_downtime:
             question = replace(question, name_to_type=self._session.snapshot.cluster, choices=(CONTINUE_CHOICE, "stop"))
         watch = OutsideChangeWatcher(self._context, task, own_nodes)
         answer = _raise_if_ended(task, await watch.ask_and_report_changes(question))
         if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
             raise ClusterChangedWhileAsking("the cluster has changed while the question was open: ", conflicts)
-        if task.stage.downtime:
+        if task.stage.asks_for_downtime:
             if answer.confirmation is None or answer.confirmation.typed_text != question.name_to_type:
                 raise RunStopped(f"the downtime was not confirmed with the name {question.name_to_type}")
             self._has_typed_consent = True
@@ -265,6 +271,7 @@ class StageRunner:
                 choices=choices,
                 shown_plan=shown,
                 lease_warning=lease_warning,
+                cooldown_warning=self._warn_of_cooldown(plan, resume_id),
             )
             answer = _raise_if_ended(
                 task, await OutsideChangeWatcher(self._context, task).ask_and_report_changes(question)
@@ -274,7 +281,7 @@ class StageRunner:
             return
         async for event in self._get_approval(task, plan.title):
             yield event
-        await self._compare_after_waiting(task, answer.confirmation)
+        await self._compare_after_waiting(task)
         await self._check_certificate_before_return(plan, undo_id)
         without_lease = task.stage.without_lease or (bool(lease_warning) and answer.confirmation.without_lease)
         if lease_warning and not without_lease:  # the options of a script do not confirm this
@@ -300,7 +307,7 @@ class StageRunner:
             return Confirmation(self._progress.reason, plan.text_to_type, plan_hash=plan.hash)
         may_use_consent = self._has_typed_consent and task.stage.downtime and not task.stage.approval
         if may_use_consent and not self.cancelled and is_confirmed_by_consent(plan, self._progress):
-            return Confirmation(self._progress.reason, plan.text_to_type, interactive=True)
+            return Confirmation(self._progress.reason, plan.text_to_type)
         return None
 
     async def _check_certificate_before_return(self, plan: Plan, undo_id: str) -> None:
@@ -321,6 +328,14 @@ class StageRunner:
             return ""
         required = self._session.find_required_confirmation(plan, resume_id)
         return required.warning if required.without_lease else ""
+
+    def _warn_of_cooldown(self, plan: Plan, resume_id: str) -> str:
+        """The warning of a recent change of the replica set; empty if this runbook has made it."""
+        change = self._session.snapshot.last_replica_set_change
+        if change is None or change.run in self._progress.action_run_ids.values():
+            return ""
+        required = self._session.find_required_confirmation(plan, resume_id)
+        return required.warning if required.skip_cooldown else ""
 
     async def _follow_change(
         self, task: StageTask, target: str, run: Run, *, is_new: bool = True
@@ -405,6 +420,8 @@ def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
 
 
 def _raise_if_ended(task: StageTask, answer: Answer) -> Answer:
+    if answer.choice == "stop" and answer.reason:
+        raise RunStopped(f"stopped before '{task.label}': {answer.reason}")
     if answer.choice == "stop":
         raise RunStopped(f"stopped by the operator at '{task.label}'")
     if answer.choice == "unwind":

@@ -19,7 +19,9 @@ def add_team_checks(plan: Plan, snapshot: Snapshot, board: TeamBoard, layout: La
     """`own_run` is the unfinished run that this plan continues; it is no reason for a warning."""
     checks = (
         *_check_team_is_known(plan, snapshot, board),
-        *check_cluster_files_match(board, layout),
+        *check_cluster_files_match(
+            board, layout, changes_balancers=any(step.op.changed_balancers for step in plan.steps)
+        ),
         *_check_unfinished_work(board, plan.target, own_run),
         *_check_waiting_runs(board, plan.target, own_run),
     )
@@ -40,7 +42,7 @@ def _check_team_is_known(plan: Plan, snapshot: Snapshot, board: TeamBoard) -> It
             yield Check.from_failed_read(RUNS_CHECK_NAME, sanitize(reason))
 
 
-def check_cluster_files_match(board: TeamBoard, layout: Layout) -> Iterator[Check]:
+def check_cluster_files_match(board: TeamBoard, layout: Layout, *, changes_balancers: bool = False) -> Iterator[Check]:
     """A warning for each operator whose file names other load balancers or members.
 
     Spares of this file do not count: during a replacement, no other file can have them yet.
@@ -57,7 +59,10 @@ def check_cluster_files_match(board: TeamBoard, layout: Layout) -> Iterator[Chec
             differences.append(f"your changes leave out {join_names(missing)}")
         if differences:
             fix = "correct the file, or share one in /etc/watchkeeper/clusters"
-            yield _make_warning(CLUSTER_FILES_CHECK_NAME, clean("; ".join(differences), 1000), fix, "the same names")
+            warning = _make_warning(
+                CLUSTER_FILES_CHECK_NAME, clean("; ".join(differences), 1000), fix, "the same names"
+            )
+            yield replace(warning, is_harm=changes_balancers and bool(missing))
 
 
 def _describe_difference(noun: str, ours: set[str], theirs: set[str], spares: set[str], owner: str) -> Iterator[str]:
@@ -84,7 +89,7 @@ def _check_waiting_runs(board: TeamBoard, target: str, own_run: str) -> Iterator
         change = work.all_changes[-1]
         if change.target == target and change.run != own_run:
             fix = "that run can fail after this change: if this can wait, run it afterwards"
-            yield _make_warning(f"running changes of {target}", clean(work.summary, 1000), fix)
+            yield replace(_make_warning(f"running changes of {target}", clean(work.summary, 1000), fix), is_harm=True)
 
 
 def _make_warning(name: str, actual: str, fix: str, expected: str = "none") -> Check:

@@ -10,6 +10,7 @@ from msgspec.structs import astuple, replace
 from console.change.operations.pools.operations import to_backend_server
 from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.planning.planner import make_plan
+from console.change.planning.registry import find_action
 from console.change.sharing.content import PlanInput, hash_steps
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
@@ -28,7 +29,7 @@ def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: st
     """The plan for the state before the run, with the commands of this cluster file. Raises PlanError."""
     before = replace(given.snapshot, cluster=cluster)
     require_balancers_configured(plugins, before)
-    plan = make_plan(plugins, before, action, target, given.parameters)
+    plan = make_plan(plugins, before, action, target, find_action(action).complete_options(given.parameters))
     if plan.blocking_checks:
         raise PlanError(describe_blocking_checks(plan.blocking_checks))
     if plan.hold and plan.hold.is_persisted and hash_steps(plan) != given.steps_hash:

@@ -69,7 +69,10 @@ def check_parameters_match_stage(progress: RunbookProgress, key: str, plan: Plan
     """Raises PlanError if the plan has other options than its stage."""
     task = _find_task(progress, key)
     action = find_action(plan.action)
-    if task and action.parse_parameters(task.parameters) != action.parse_parameters(plan.parameters):
+    proposed = {
+        parameter.name: plan.parameters[parameter.name] for parameter in action.parameters if parameter.propose_value
+    }
+    if task and action.parse_parameters(proposed | task.parameters) != action.parse_parameters(plan.parameters):
         raise PlanError(f"it has other options than stage {key} of the runbook")
 
 
@@ -87,8 +90,9 @@ def _find_task(progress: RunbookProgress, key: str) -> StageTask | None:
 def _is_installed(runbook: Runbook, config_dir: Path) -> bool:
     if compute_digest(runbook.text.encode(errors="replace")) in FORMER_RUNBOOK_DIGESTS:
         return True
+    written = Runbook.decode(runbook.name, runbook.text, runbook.path)  # without the defaults of its run
     for path in (*find_runbooks(config_dir).values(), *BY_MACHINE_DIR.iterdir(), *UNMANAGED_DIR.iterdir()):
         with suppress(RunbookError):
-            if Runbook.read(path).table == runbook.table:
+            if Runbook.read(path).table == written.table:
                 return True
     return False

@@ -6,6 +6,7 @@ from typing import Literal
 
 from msgspec.structs import replace
 
+from console.change.values.former_defaults import UNSTORED_OPTIONS, Options
 from console.change.values.plan import Check, Plan, PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -53,12 +54,12 @@ class Parameter(Immutable, kw_only=True):
     """Applies to targets of this tier only; None: to all."""
     applies_to: Callable[[Snapshot, str], bool] = lambda snapshot, target: True
     """Whether it applies to a target in the current state of the cluster."""
-    propose_value: Callable[[Snapshot, str], ParameterValue | None] = lambda snapshot, target: None
-    """The value with which a form opens; None: the default. Scripts always get the default, as nobody reviews it."""
+    propose_value: Callable[[Snapshot, str], ParameterValue] | None = None
+    """Returns the value that it gets in this state of the cluster, unless one is given; None: always the default."""
     is_rare: bool = False
     """Its default nearly always fits: a form shows it only on request."""
     omit_default_from_plan: bool = False
-    """Its default is left out of plans, so that their hashes are the same as without this parameter."""
+    """Its default is left out of plans, so that their hashes are the same as without it. It must never change."""
 
     @property
     def help(self) -> str:
@@ -239,8 +240,9 @@ class Action(Immutable, kw_only=True):
         size = ExtraReads.SIZE if uses_size else ExtraReads.NONE
         return size if self.tier == "replica_set" else size | ExtraReads.BALANCER_FILES
 
-    def make_plan(self, snapshot: Snapshot, target: str, values: Mapping[str, ParameterValue]) -> Plan:
+    def make_plan(self, snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> Plan:
         """The plan, without the checks and commands that the planner adds to every plan. Raises PlanError."""
+        values = self.parse_parameters({**self.propose_values(snapshot, target), **given})
         draft = self.draft_plan(snapshot, target, values)
         omitted = {
             (parameter.name, parameter.default) for parameter in self.parameters if parameter.omit_default_from_plan
@@ -273,9 +275,8 @@ class Action(Immutable, kw_only=True):
         return tuple(p for p in of_tier if p.applies_to(snapshot, target))
 
     def propose_values(self, snapshot: Snapshot, target: str) -> dict[str, ParameterValue]:
-        """The values with which a form for this target opens, in place of the defaults."""
-        proposals = {p.name: p.propose_value(snapshot, target) for p in self.list_parameters(snapshot, target)}
-        return {name: value for name, value in proposals.items() if value is not None}
+        """The values that replace the defaults in this state of the cluster."""
+        return {p.name: p.propose_value(snapshot, target) for p in self.parameters if p.propose_value}
 
     def with_current_values(
         self, snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]
@@ -287,6 +288,11 @@ class Action(Immutable, kw_only=True):
         defaults = {parameter.name: parameter.default for parameter in self.parameters}
         current = {name: defaults[name] if setting.value == "" else setting.value for name, setting in settings.items()}
         return {**current, **given}
+
+    def complete_options(self, stored: Options, defaults: Options = UNSTORED_OPTIONS) -> dict[str, ParameterValue]:
+        """Stored options, with these defaults for those of its parameters that they do not name."""
+        names = {parameter.name for parameter in self.parameters}
+        return {**{name: value for name, value in defaults.items() if name in names}, **stored}
 
     def parse_parameters(self, given: Mapping[str, ParameterValue]) -> dict[str, ParameterValue]:
         """Every parameter's value, defaults filled in. Raises PlanError."""

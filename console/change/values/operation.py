@@ -1,6 +1,7 @@
 """The interface of operations, and the one that changes nothing."""
 
 from abc import abstractmethod
+from collections.abc import Iterable
 from typing import ClassVar
 
 from msgspec.structs import astuple
@@ -142,3 +143,8 @@ class Wait(Immutable, Operation, tag="Wait"):
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
+
+
+def list_lasting_freezes(operations: Iterable[Operation]) -> dict[str, int]:
+    """For how many seconds each member cannot be elected after these operations, by its address; 0: it can again."""
+    return dict(freeze for operation in operations for freeze in operation.list_election_freezes())

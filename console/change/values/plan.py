@@ -14,6 +14,7 @@ import rfc8785
 from msgspec import field
 from msgspec.structs import replace
 
+from console.change.values.former_defaults import omit_unstored_options
 from console.change.values.operation import Operation, Wait
 from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.impact import UNGRADED, Impact, Risk, RiskKind, SafetyGrade
@@ -23,6 +24,7 @@ from console.cluster.snapshot.preparation import Preparation
 from console.cluster.text import format_name_suggestion, inflect, join_names
 from console.config.editing import NewNode
 from console.system.error import OperatorError
+from console.values.abridged import Abridged
 from console.values.identity_cache import cache_by_identity
 from console.values.immutable import Immutable, list_compared_fields
 from console.values.reason import PASSING_CAUSES, ReasonCode, classify
@@ -61,6 +63,8 @@ class Check(Immutable, kw_only=True):
     expected: str = field(name="limit")
     fix: str = ""
     is_warning_only: bool = field(name="warns", default=False)
+    is_harm: bool = False
+    """As a warning, it names a harm that the plan knows and cannot prevent, so the plan is not safe."""
     skipped_balancer: str = ""
     """A load balancer that the plan does not change, because this check has found it down."""
     unreachable_balancer: str = ""
@@ -71,6 +75,8 @@ class Check(Immutable, kw_only=True):
     """Why its subject could not be read; None if it was read."""
     preparation: Preparation | None = None
     """For an unprepared host: each difference, and what corrects them."""
+    takes_over_lease: bool = False
+    """It warns of another run's expired lease."""
     is_consequence: bool = False
     """Another check of its plan names why it has failed, so only the details show this one."""
 
@@ -158,6 +164,13 @@ class Step(Immutable, kw_only=True):
     """If the rollback of this step fails, earlier steps are not rolled back."""
     failure_warning: str = ""
     """If it is set, a failure of this step rolls nothing back, and the result has this sentence."""
+    keeps_away: bool = False
+    """It lowers the priority of a member, so that this member causes no election of its own."""
+    hands_back: bool = False
+    """It is one of the last steps, which give a member its priority and the Primary.
+
+    They replace an election that the member would otherwise call. If one fails, the steps before them stay.
+    """
     end_sessions_operation: Operation | None = field(name="ends", default=None)
     """Operation of the choice `end-sessions`."""
     command: str = ""
@@ -233,9 +246,14 @@ class Plan(Immutable, kw_only=True):
         return replace(self, risks=(*self.risks, Risk(kind, text)))
 
     @property
+    def main_steps(self) -> tuple[Step, ...]:
+        """The steps that fulfil its purpose: all but those that hand the Primary back."""
+        return tuple(step for step in self.steps if not step.hands_back)
+
+    @property
     def causes_election(self) -> bool:
-        """Whether any step causes an election or a reconfiguration."""
-        return any(step.op.causes_election for step in self.steps)
+        """Whether its purpose needs an election or a reconfiguration, apart from keeping a member away."""
+        return any(step.op.causes_election and not step.keeps_away for step in self.main_steps)
 
     @property
     def waits_for_copy(self) -> bool:
@@ -260,7 +278,7 @@ class Plan(Immutable, kw_only=True):
             steps = [[step.description, step.command, step.proof.description, step.timeout_s] for step in self.steps]
         else:
             steps = [_list_values((step.op, step.command, step.proof, step.timeout_s)) for step in self.steps]
-        request = {"action": self.action, "target": self.target, "parameters": dict(self.parameters)}
+        request = {"action": self.action, "target": self.target, "parameters": omit_unstored_options(self.parameters)}
         return _hash_json({**request, "steps": steps, "fingerprint": self.state_fingerprint})
 
     @property
@@ -279,6 +297,12 @@ class Plan(Immutable, kw_only=True):
         return self.impact.grade is SafetyGrade.SAFE and not all(check.ok for check in self.checks)
 
     @property
+    def all_risks(self) -> tuple[Risk, ...]:
+        """Its own risks, and one for each warning of a harm. The short form omits these, as it has the warnings."""
+        harms = (check for check in self.checks if check.is_harm and check.result == "warning")
+        return *self.risks, *(Risk(RiskKind.WEAKNESS, Abridged(f"{check.name}: {check.actual}")) for check in harms)
+
+    @property
     def unread_checks(self) -> tuple[Check, ...]:
         """The warnings about what could not be read."""
         return tuple(check for check in self.checks if check.unread_cause)
@@ -292,7 +316,8 @@ class Plan(Immutable, kw_only=True):
     def text_to_type(self) -> str | None:
         """The cluster for an unsafe plan, the target for a degraded one, and nothing for a safe one.
 
-        A safe plan also needs the target if it ends another operator's hold, or if something could not be read.
+        A safe plan also needs the target if it ends another operator's hold, or if something could not be read. It
+        needs the cluster if it takes over the lease of an unfinished change.
         """
         if self.impact.grade is SafetyGrade.UNSAFE or self.unreachable_balancers:
             return self.cluster
@@ -300,19 +325,14 @@ class Plan(Immutable, kw_only=True):
             return self.target
         if self.overridden_hold_owner or self.unread_checks:
             return self.target or self.cluster
-        return None
+        return self.cluster if any(check.takes_over_lease for check in self.checks) else None
 
-    def is_confirmed_by(self, typed_text: str | None, *, is_script: bool) -> bool:
+    def is_confirmed_by(self, typed_text: str | None) -> bool:
         """Whether a confirmation with this text is enough; None stands for `--yes` or one key.
 
         The name of the cluster confirms every plan, so a script keeps working when its plan gets a better grade.
-        A script has no terminal. For a safe plan it never needs a name, and must be shown the warnings instead.
         """
-        if self.unreachable_balancers:
-            return typed_text == self.cluster
-        if self.text_to_type is None or typed_text in (self.text_to_type, self.cluster):
-            return True
-        return self.impact.grade is SafetyGrade.SAFE and is_script
+        return self.text_to_type is None or typed_text in (self.text_to_type, self.cluster)
 
     @property
     def risk_description(self) -> str:
@@ -323,6 +343,8 @@ class Plan(Immutable, kw_only=True):
             return f"leaves out {join_names(self.unreachable_balancers)}, which may still serve clients"
         if self.unread_checks and self.impact.grade is SafetyGrade.SAFE:
             return f"was made without reading the {join_names(check.name for check in self.unread_checks)}"
+        if self.text_to_type and self.impact.grade is SafetyGrade.SAFE:
+            return "takes over the lease of a change that did not finish"
         return f"is {self.impact.grade.description}: {self.impact.summary}"
 
     @property

@@ -163,7 +163,7 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
         options = plan.cli_confirm_option if reason.strip() else f"{plan.cli_confirm_option} and --reason TEXT"
         raise UsageError(f"Not confirmed: give {options}. This plan {plan.risk_description}{plan.warning_advice}")
-    return Confirmation(require_reason(reason), confirm, is_script=not sys.stdin.isatty())
+    return Confirmation(require_reason(reason), confirm)
 
 
 def require_reason(reason: str) -> str:
@@ -299,7 +299,7 @@ def _make_command(action: Action, body: Callable[..., None], options: list[Any])
     arguments: list[Any] = [target]
     for parameter in action.parameters:
         # `--persist` means `--persist yes`.
-        flag: dict[str, Any] = {"is_flag": False, "flag_value": "yes"} if parameter.choices == ("no", "yes") else {}
+        flag: dict[str, Any] = {"is_flag": False, "flag_value": "yes"} if "yes" in parameter.choices else {}
         arguments.append(
             click.option(
                 f"--{parameter.name}",
@@ -420,7 +420,6 @@ async def _watch_aftercare(session: Session, started: Run, as_json: bool, watch_
 
 async def follow_run(started: Run, as_json: bool, *, details: bool = False) -> int:
     """Show the progress of a run, and return its exit code; a signal stops it after the current step."""
-    started.is_followed_at_terminal = can_ask() and not as_json
     with stop_on_signals(started.stop):
         if can_show_progress() and not (as_json or details):
             await _show_progress(started)

@@ -10,7 +10,7 @@ from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.execution import RunbookRun
 from console.change.values.action import ParameterValue
-from console.cli.commands.runbook_run import TerminalOperator, follow_stages
+from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator, follow_stages
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import UsageError, get_settings
 from console.cli.output.traffic import summarize_traffic
@@ -72,8 +72,7 @@ async def _run(
     runbook: Runbook, given: Mapping[str, ParameterValue], file: ClusterFile, state_dir: Path, as_json: bool
 ) -> tuple[str, int]:
     """Return the id of the run, and the exit code."""
-    interactive = sys.stdin.isatty()
-    operator = TerminalOperator("a rehearsal", confirm_plans=not interactive, assume_yes=not interactive)
+    operator = TerminalOperator("a rehearsal", GivenAnswers(accepts_all=not sys.stdin.isatty()))
     async with Session.open(file, state_dir) as session:
         for node in runbook.table.rehearsal.breaks:
             lab.kill(LAB_NAME, state_dir, node)
@@ -82,7 +81,7 @@ async def _run(
         async with TaskOwner() as tasks:
             tasks.keep_running("approving the stages", partial(_approve_all, session))
             run = await RunbookRun.start(session, operator, runbook, values, "a rehearsal")
-            return run.progress.id, await follow_stages(session, operator, run, as_json)
+            return run.progress.id, await follow_stages(session, run, as_json)
 
 
 async def _approve_all(session: Session) -> None:

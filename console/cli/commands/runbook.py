@@ -29,8 +29,8 @@ from console.change.values.action import ParameterValue
 from console.cli.commands.change import open_session, require_reason
 from console.cli.commands.rehearsal import run_rehearsal
 from console.cli.commands.runbook_run import (
+    GivenAnswers,
     TerminalOperator,
-    adapt_for_unattended_run,
     check_questions_answerable,
     follow_stages,
 )
@@ -59,10 +59,18 @@ from console.presentation.rows import Row, Section, make_labelled_rows, make_not
 from console.presentation.runbooks import DRY_RUN_STATUS, present_machines, present_purpose, present_stages
 from console.presentation.short_plan import describe_reserves
 from console.session import Session
+from console.values.outcome import Outcome
 
+ENDS_OF_ALL_STAGES = (Outcome.DONE, Outcome.INCOMPLETE, Outcome.ROLLED_BACK)
 CONFIRM_OPTION = click.option(
-    "--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name."
+    "--confirm",
+    metavar="CLUSTER",
+    help="Confirm the plans of all stages, unless one is UNSAFE or ends a colleague's hold.",
 )
+ACCEPT_OPTION = click.option(
+    "--accept", "accepted", multiple=True, metavar="STAGE", help="Confirm such a stage, by its name. Can be repeated."
+)
+AGAIN_OPTION = click.option("--again", is_flag=True, help="Run even if the replica set was changed a short time ago.")
 
 
 @click.group(cls=CommandGroup)
@@ -129,6 +137,8 @@ def show(name: str) -> None:
 )
 @click.option("--reason", default="", metavar="TEXT", help="Reason for the run (recorded in the journal). Required.")
 @CONFIRM_OPTION
+@ACCEPT_OPTION
+@AGAIN_OPTION
 @click.option("--dry-run", "dry", is_flag=True, help="Plan all stages on the current state, and change nothing.")
 @click.option(
     "--rehearse", is_flag=True, help="Run it on a temporary lab instead; missing parameters get suitable values."
@@ -141,13 +151,15 @@ def run(
     params: tuple[str, ...],
     reason: str,
     confirm: str | None,
+    accepted: tuple[str, ...],
+    again: bool,
     dry: bool,
     rehearse: bool,
     as_json: bool,
 ) -> None:
     """Run a runbook, or one action on several targets in turn.
 
-    Without a terminal, --confirm is required, and no stage may ask a question; rolling-patch then only restarts.
+    Without a terminal, --confirm is required, and no stage may ask a question.
     """
     given = dict(_parse_param(text) for text in params)
     book = run_blocking(_make_batch(name, targets)) if targets else load_runbook(name, get_settings().config_dir)
@@ -156,13 +168,12 @@ def run(
     values = book.resolve_values(given)
     file = get_settings().read_cluster_file()
     values = book.complete_node_names(values, file.layout)
-    if confirm is not None:
-        book = adapt_for_unattended_run(book)
     if dry:
         raise click.exceptions.Exit(run_blocking(_print_dry_run(book, values, as_json)))
     reason = require_reason(reason)
     check_questions_answerable(book, file, confirm)
-    operator = TerminalOperator(reason, confirm_plans=confirm is not None)
+    answers = GivenAnswers(confirms_plans=confirm is not None, accepted_stages=accepted, skips_cooldown=again)
+    operator = TerminalOperator(reason, answers)
 
     async def execute() -> int:
         async with open_session(file, read_only=get_settings().read_only) as session:
@@ -172,7 +183,7 @@ def run(
             if not targets:  # else they are checked already
                 validate_stage_arguments(adapted, named, session.snapshot, session.plan_on_snapshot)
             started = await RunbookRun.start(session, operator, adapted, named, reason)
-            return await follow_stages(session, operator, started, as_json)
+            return await follow_stages(session, started, as_json)
 
     raise click.exceptions.Exit(run_blocking(execute()))
 
@@ -180,6 +191,8 @@ def run(
 @runbook.command()
 @click.argument("run_id", metavar="[RUN]", default="")
 @CONFIRM_OPTION
+@ACCEPT_OPTION
+@AGAIN_OPTION
 @click.option(
     "--as-it-is", "accept_state", is_flag=True, help="Resume even if the cluster is in a worse state than before."
 )
@@ -193,7 +206,14 @@ def run(
 @JSON_LINES_OPTION
 @with_common_options
 def resume(
-    run_id: str, confirm: str | None, accept_state: bool, roll_back: bool, take_over: bool, as_json: bool
+    run_id: str,
+    confirm: str | None,
+    accepted: tuple[str, ...],
+    again: bool,
+    accept_state: bool,
+    roll_back: bool,
+    take_over: bool,
+    as_json: bool,
 ) -> None:
     """Resume an unfinished runbook, also that of another operator.
 
@@ -213,17 +233,23 @@ def resume(
             takeover = await prepare_takeover(session, run_id, is_runbook=True)
             shared = takeover.review.progress if takeover else None
             progress = shared or read_progress(require_journal(session), run_id)
-            book = _drop_stages(progress.runbook) if roll_back or progress.is_rolling_back else progress.runbook
+            goes_back = roll_back or progress.is_rolling_back
+            book = _drop_stages(progress.runbook) if goes_back else progress.runbook
             check_questions_answerable(book, file, confirm)
             if takeover:
                 await confirm_takeover(session, takeover, progress.reason, is_confirmed=take_over)
             else:  # only this operator may choose a host to connect to
                 await _watch_new_hosts(session, book, progress.parameter_values)
-            operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=accept_state)
-            resumed = await RunbookRun.resume(session, operator, run_id)
+            answers = GivenAnswers(
+                confirms_plans=confirm is not None,
+                accepted_stages=accepted,
+                skips_cooldown=again,
+                accepts_state=accept_state,
+            )
+            resumed = await RunbookRun.resume(session, TerminalOperator(progress.reason, answers), run_id)
             if roll_back:
                 resumed.roll_back("the command line")
-            return await follow_stages(session, operator, resumed, as_json)
+            return await follow_stages(session, resumed, as_json, Outcome.ROLLED_BACK if goes_back else Outcome.DONE)
 
     raise click.exceptions.Exit(run_blocking(execute()))
 
@@ -273,7 +299,7 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
     """
     records = read_all_records(None, get_settings().state_dir)
     own = list_past_changes(record for record in records if record.run_or_runbook_id == run_id)
-    has_ended_here = any(state.is_runbook and state.outcome.is_completed for state in own)
+    has_ended_here = any(state.is_runbook and state.outcome in ENDS_OF_ALL_STAGES for state in own)
     shared = [] if has_ended_here else read_shared_run_records(run_id, records)
     report = replace(read_report(shared or records, run_id), is_from_shared_records=bool(shared))
     echo(render_html_report(report) if as_html else render_markdown(report), nl=False)

@@ -1,5 +1,6 @@
 """Runs a runbook on the command line: answers its questions and prints its progress."""
 
+import shlex
 import sys
 from contextlib import aclosing
 from functools import partial
@@ -9,21 +10,31 @@ import click
 from console.change.engine.run import Confirmation
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook import Runbook
+from console.change.runbook.context import require_journal
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, RunbookEvent, StageQuestion
-from console.cli.commands.change import ask_choice, ask_step_timeout_choice, stop_on_signals
+from console.change.runbook.progress import has_changed_something
+from console.cli.commands.change import (
+    EXIT_CODES,
+    EXIT_NEEDS_MANUAL_CHECK,
+    ask_choice,
+    ask_step_timeout_choice,
+    stop_on_signals,
+)
 from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import list_warnings, print_event, print_plan_to_confirm
 from console.cli.output.tables import print_labelled_values
+from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.text import clean
 from console.config.clusterfile import ClusterFile
-from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.presentation.plan_json import event_to_json, plan_to_json
 from console.presentation.plans import present_check
 from console.presentation.runbooks import describe_event, describe_position
 from console.session import Session
+from console.values.immutable import Immutable
+from console.values.outcome import Outcome
 
 FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
     "continue": (CONTINUE_CHOICE, "accept the current state of the cluster"),
@@ -35,28 +46,52 @@ FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
 """What the operator can type when a stage has a problem: the answer, and what it does."""
 
 
+class GivenAnswers(Immutable, kw_only=True):
+    """What the options of a command answer before the run asks."""
+
+    confirms_plans: bool = False
+    """`--confirm`: all plans, apart from those that `find_unconfirmed_risk` reports."""
+    accepted_stages: tuple[str, ...] = ()
+    """`--accept`: the names of stages whose plans are confirmed, whatever their risk."""
+    skips_cooldown: bool = False
+    """`--again`."""
+    accepts_state: bool = False
+    """`--as-it-is`."""
+    accepts_all: bool = False
+    """For a rehearsal: every plan is confirmed, every question gets a yes, and manual tasks count as done."""
+
+    def find_unconfirmed_risk(self, question: StageQuestion) -> str:
+        """Why these options do not confirm the plan of a stage, and which one would; empty if they do.
+
+        `--confirm` is given before any plan exists, so it cannot accept a loss of data or overrule a colleague.
+        """
+        task = question.task
+        plan = question.required_confirmation.plan
+        if self.accepts_all or {task.stage.name, task.label} & set(self.accepted_stages):
+            return ""
+        if not self.confirms_plans:
+            return f"this plan is not confirmed. Give --confirm {shlex.quote(plan.cluster)}"
+        if plan.impact.grade is SafetyGrade.UNSAFE or plan.overridden_hold_owner:
+            option = f"--accept {shlex.quote(task.label)}"
+            return f"this plan {plan.risk_description}. To accept that, resume the run with {option}"
+        if question.cooldown_warning and not self.skips_cooldown:
+            return f"{question.cooldown_warning} Wait, or check the set and resume the run with --again"
+        return ""
+
+
 class TerminalOperator:
-    """Answers the questions of a runbook from the options, or else asks on the terminal."""
+    """Answers the questions of a runbook from the options, or else asks. Without a terminal, the run stops instead."""
 
-    def __init__(
-        self, reason: str, *, confirm_plans: bool, assume_yes: bool = False, accept_state: bool = False
-    ) -> None:
+    def __init__(self, reason: str, given: GivenAnswers) -> None:
         self._reason = reason
-        self._confirm_plans = confirm_plans
-        self._assume_yes = assume_yes
-        """Answer every question with yes, and treat manual steps as done: for a rehearsal."""
-        self._accept_state = accept_state
+        self._given = given
+        self._accepts_state = given.accepts_state
         self._printed_warnings: set[str] = set()
-
-    @property
-    def is_interactive(self) -> bool:
-        """A person answers. Otherwise a step keeps waiting after its deadline, which scripts rely on."""
-        return not self._confirm_plans and sys.stdin.isatty()
 
     async def answer(self, question: StageQuestion) -> Answer:
         """The answer from the options, or from the terminal."""
         if question.kind == "plan":
-            return await self._confirm_plan(question.required_confirmation)
+            return await self._confirm_plan(question)
         if question.kind == "problem":
             return await self._resolve_problem(question)
         for fact in filter(None, (*question.target_details, question.warning)):
@@ -70,7 +105,7 @@ class TerminalOperator:
         for step in steps:
             echo(clean(step, limit=1000), err=True)
         prompt = partial(click.confirm, clean(last, limit=1000), default=False, err=True)
-        yes = self._assume_yes or await ask_operator(prompt)
+        yes = self._given.accepts_all or await ask_operator(prompt)
         return Answer(choice=CONTINUE_CHOICE if yes else "stop")
 
     def show_notice(self, event: RunbookEvent) -> None:
@@ -79,19 +114,26 @@ class TerminalOperator:
 
     async def _ask_for_name(self, question: StageQuestion, name: str) -> Answer:
         echo(clean(question.message, limit=1000), err=True)
-        typed = name if self._assume_yes else ""
+        typed = name if self._given.accepts_all else ""
         while typed not in (name, "stop"):
             typed = await _ask_text(f"Type {name} to confirm, or stop")
         return question.confirm(self._reason, typed) or Answer(choice="stop")
 
-    async def _confirm_plan(self, required: RequiredConfirmation) -> Answer:
-        if self._confirm_plans:
-            for warning in list_warnings(required.plan):  # the plan itself is not shown
-                if warning not in self._printed_warnings:
-                    self._printed_warnings.add(warning)
-                    echo(warning, err=True)
-            confirmation = Confirmation(self._reason, required.plan.cluster, skip_cooldown=True)
-            return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
+    async def _confirm_plan(self, question: StageQuestion) -> Answer:
+        required = question.required_confirmation
+        risk = self._given.find_unconfirmed_risk(question)
+        if risk and sys.stdin.isatty():
+            return await self._ask_for_confirmation(required)
+        for warning in list_warnings(required.plan):  # the plan itself is not shown
+            if warning not in self._printed_warnings:
+                self._printed_warnings.add(warning)
+                echo(warning, err=True)
+        if risk:
+            return Answer(choice="stop", reason=risk)
+        confirmation = Confirmation(self._reason, required.plan.cluster, skip_cooldown=True)
+        return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
+
+    async def _ask_for_confirmation(self, required: RequiredConfirmation) -> Answer:
         print_plan_to_confirm(required)
         expected = required.text_to_type or "yes"
         typed = ""
@@ -104,10 +146,10 @@ class TerminalOperator:
         return Answer(choice="stop")
 
     async def _resolve_problem(self, question: StageQuestion) -> Answer:
-        if self._accept_state and CONTINUE_CHOICE in question.choices:
-            self._accept_state = False  # it applies to the present state only, not to later problems
+        if self._accepts_state and CONTINUE_CHOICE in question.choices:
+            self._accepts_state = False  # it applies to the present state only, not to later problems
             return Answer(choice=CONTINUE_CHOICE)
-        if not self.is_interactive:
+        if not sys.stdin.isatty():
             return Answer(choice="stop")
         choices = {name: text for name, (choice, text) in FAILED_STAGE_CHOICES.items() if choice in question.choices}
         choice, _ = FAILED_STAGE_CHOICES[await ask_operator(partial(ask_choice, "choose", choices, "stop"))]
@@ -117,19 +159,6 @@ class TerminalOperator:
 
 async def _ask_text(prompt: str) -> str:
     return str(await ask_operator(partial(click.prompt, prompt, err=True)))
-
-
-def adapt_for_unattended_run(runbook: Runbook) -> Runbook:
-    """Without a terminal, the bundled rolling-patch has the stages of rolling-restart: existing scripts rely on it."""
-    if sys.stdin.isatty() or runbook.path != BUNDLED_RUNBOOKS_DIR / "rolling-patch.toml":
-        return runbook
-    echo(
-        f"Without a terminal, {runbook.name} restarts the nodes in turn and does not wait for patches. "
-        "To patch each node while it is stopped, run it in a terminal.",
-        err=True,
-    )
-    restart = Runbook.read(BUNDLED_RUNBOOKS_DIR / "rolling-restart.toml")
-    return Runbook(runbook.name, restart.table, restart.path, restart.text)
 
 
 def check_questions_answerable(runbook: Runbook, file: ClusterFile, confirm: str | None) -> None:
@@ -143,8 +172,11 @@ def check_questions_answerable(runbook: Runbook, file: ClusterFile, confirm: str
         raise UsageError(f"--confirm {confirm}: expected the cluster's name, {file.table.name}")
 
 
-async def follow_stages(session: Session, operator: TerminalOperator, run: RunbookRun, as_json: bool) -> int:
-    """Execute a run that was started or resumed, print its progress, and return the exit code."""
+async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpose: Outcome = Outcome.DONE) -> int:
+    """Execute a run that was started or resumed, print its progress, and return the exit code.
+
+    `purpose` is the outcome for which the command was given.
+    """
     async with aclosing(run.execute()) as events:
         with stop_on_signals(run.stop):
             async for event in events:
@@ -153,10 +185,15 @@ async def follow_stages(session: Session, operator: TerminalOperator, run: Runbo
                     continue
                 with ignore_output_errors():
                     _print_progress(event, run, as_json)
-                if step_event and step_event.choices and operator.is_interactive and not as_json:
+                if step_event and step_event.choices:
                     for change in (change for change in session.open_runs if change.id == step_event.run_id):
                         change.answer(await ask_step_timeout_choice(step_event, as_json))
-    return 0 if run.progress.result.is_completed else 3
+    if run.progress.result is purpose:
+        return 0
+    if run.progress.result is Outcome.ROLLED_BACK:
+        return EXIT_CODES[Outcome.FAILED]
+    has_changed = has_changed_something(require_journal(session), run.progress)
+    return EXIT_NEEDS_MANUAL_CHECK if has_changed else EXIT_CODES[Outcome.REFUSED]
 
 
 def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:

@@ -27,6 +27,7 @@ from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 from console.cluster.verdict.next_step import list_faults
+from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.config.clusterfile import ClusterFile
 from console.monitor import Advisor, Monitor
 from console.presentation.equal_warnings import merge_equal_warnings
@@ -89,7 +90,7 @@ def status(as_json: bool, watch: bool) -> None:
 def check(as_json: bool) -> None:
     """Show findings and missing fault-tolerance requirements.
 
-    Exit code 3 if requests or writes fail, or if a finding is critical.
+    Exit code 3 unless the verdict is HEALTHY and no finding is critical.
     """
     file = get_settings().read_cluster_file()
     # A service must start at boot, and the cache of a member must fit into its memory.
@@ -103,7 +104,7 @@ def check(as_json: bool) -> None:
         # A script may look for the line of each node.
         print_findings(merge_equal_warnings(findings) if sys.stdout.isatty() else findings, snapshot)
         print_service_status(snapshot)
-    if has_critical_fault(snapshot, findings):
+    if has_critical_fault(snapshot, findings) or assess_cluster(snapshot).condition is not Condition.HEALTHY:
         raise click.exceptions.Exit(3)
 
 

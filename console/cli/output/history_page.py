@@ -26,7 +26,7 @@ LEVEL_BY_OUTCOME = {
     Outcome.RUNNING: StatusLevel.CHANGING,
     Outcome.ROLLED_BACK: StatusLevel.OFF,
     Outcome.UNKNOWN: StatusLevel.UNKNOWN,
-    **dict.fromkeys((Outcome.FAILED, Outcome.PARTIAL, Outcome.INTERRUPTED), StatusLevel.WARNING),
+    **dict.fromkeys((Outcome.FAILED, Outcome.PARTIAL, Outcome.INCOMPLETE, Outcome.INTERRUPTED), StatusLevel.WARNING),
     **dict.fromkeys((Outcome.REFUSED, Outcome.CORRUPT), StatusLevel.FAILED),
 }
 TITLE_INDENT = len("00:00  ●  ")

@@ -18,7 +18,7 @@ from console.presentation.lines import Line
 from console.presentation.plans import present_notes, present_plan, present_result, present_verdict
 from console.presentation.preparation import SHELL_INDENT, list_instructions
 from console.presentation.rows import Row, StatusLevel, make_note_row
-from console.presentation.short_plan import present_short_plan
+from console.presentation.short_plan import is_shown_as_sentence, present_short_plan
 from console.values.times import format_time_of_day
 
 STYLE_BY_LEVEL = {**tables.CELL_STYLES, StatusLevel.CHANGING: "cyan", StatusLevel.OFF: "dim"}
@@ -101,5 +101,7 @@ def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = Fal
 
 
 def list_warnings(plan: Plan) -> list[str]:
-    """One line for each failed check that does not refuse the plan."""
-    return [f"warning: {clean(check.describe(), limit=1000)}" for check in plan.checks if check.result == "warning"]
+    """The lines for a plan that is confirmed without being shown: the notes and warnings of its short form."""
+    notes = (f"note: {clean(note, limit=1000)}" for note in plan.notes if is_shown_as_sentence(note))
+    warnings = (f"warning: {clean(check.describe(), limit=1000)}" for check in plan.checks if check.result == "warning")
+    return [*(() if plan.blocking_checks else notes), *warnings]

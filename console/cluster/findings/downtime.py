@@ -36,6 +36,8 @@ CODES_WITHOUT_SERVERS = (
     "standby-failing",
 )
 """What follows when no server is in service."""
+CODES_OF_STOPPED_SERVER = ("hold-not-kept", "node-stopped", "server-down", "server-drained")
+"""What follows when the operator has closed the site by hand."""
 
 
 def is_part_of_downtime(finding: Finding, snapshot: Snapshot) -> bool:
@@ -54,6 +56,9 @@ def _is_about_held_server(finding: Finding, snapshot: Snapshot) -> bool:
     held = {hold.target for hold in list_downtime_holds(snapshot)}
     if finding.code == "last-serving-server":
         return held == {server.name for server in snapshot.app_servers if server.entries} - {finding.subject}
+    stopped = {hold.target for hold in list_downtime_holds(snapshot) if hold.stopped}
+    if finding.subject in stopped and finding.code in CODES_OF_STOPPED_SERVER:
+        return True
     return any(finding.fix_action == f"ready {name}" for name in held)
 
 
@@ -68,7 +73,7 @@ def _suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep | None:
             label = f"resume or roll back the stopped runbook of {owner}"
             return NextStep(label=label, opens_unfinished_runs=True, is_final=True)
         case "ended":
-            return suggest_action("ready", holds[0].target)
+            return suggest_action("start" if holds[0].stopped else "ready", holds[0].target)
     return NextStep(label=f"wait for the runbook of {owner}", is_final=True)
 
 

@@ -6,13 +6,15 @@
    returned a server, or how.
 3. A server that is ready without a hold has ended the downtime for good. A later outage is no planned one.
 4. A load balancer that cannot be read has the states that were last seen there, or else those of the holds.
+5. Behind a load balancer that is not managed, the operator closes the site by hand. Clients then count as kept away
+   from the servers with a hold, unless requests are seen to succeed.
 
 Example: all servers are out, and a reload makes them ready on the standby. The downtime lasts, because the standby has
 no clients. It ends when the virtual address moves there.
 """
 
 from console.cluster.routing.balancer_clients import has_clients
-from console.cluster.snapshot import Admin, Health, Hold, Snapshot
+from console.cluster.snapshot import Admin, Health, Hold, Snapshot, SuccessState
 
 
 def list_downtime_holds(snapshot: Snapshot) -> list[Hold]:
@@ -49,9 +51,17 @@ def has_server_in_regular_service(snapshot: Snapshot) -> bool:
 
 def list_open_servers(snapshot: Snapshot) -> list[str]:
     """The servers to which a load balancer sends clients. A drained one counts, because sticky clients reach it."""
+    if _is_closed_by_hand(snapshot):
+        return [server.name for server in snapshot.app_servers if not snapshot.find_hold(server.name)]
     used = {balancer.name for balancer in snapshot.balancers if has_clients(snapshot, balancer) is not False}
     return [
         server.name
         for server in snapshot.app_servers
         if any(entry.admin is not Admin.MAINT and entry.balancer in used for entry in server.entries)
     ]
+
+
+def _is_closed_by_hand(snapshot: Snapshot) -> bool:
+    """Rule 5."""
+    do_requests_succeed = snapshot.availability.requests.result is SuccessState.YES
+    return bool(snapshot.unmanaged_balancer and list_downtime_holds(snapshot)) and not do_requests_succeed

@@ -186,6 +186,8 @@ class PriorityHold(Immutable, kw_only=True):
     since: datetime
     earlier_lowered_priority: float | None = None
     """That of the hold which this one replaces. The member keeps it if the run ends early, or is rolled back."""
+    ends_with_start: bool = False
+    """A stop has lowered the priority, so `start` restores it. Otherwise only `unfreeze` does."""
 
     def explains(self, priority: float) -> bool:
         """Whether a console has set this priority. Any other value is a later decision of the site."""

@@ -62,7 +62,7 @@ class ConfirmDialog(Dialog[Confirmation]):
         elif typed != self._confirm_text:
             self.query_one("#typed", Input).focus()
         else:
-            self.dismiss(Confirmation(reason=reason, typed_text=typed, interactive=True))
+            self.dismiss(Confirmation(reason=reason, typed_text=typed))
 
     def _draw_shell_command(self, width: int) -> list[Content]:
         if self._make_command is None:

@@ -353,7 +353,7 @@ async def test_a_journal_keeps_the_fence_and_the_whole_plan(tmp_path: Path) -> N
 
 @pytest.mark.parametrize("was_shown", [True, False])
 async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_path: Path, was_shown: bool) -> None:
-    confirmation = Confirmation("a test", interactive=True)
+    confirmation = Confirmation("a test")
     async with memory_session(tmp_path) as (session, world):
         plan = session.make_plan("drain", "app2")
         world.lease_store.grant_to("bob@two")
@@ -460,7 +460,7 @@ async def test_the_lease_of_a_run_that_died_here_is_taken_over_without_a_questio
     plan = session.make_plan("ready", "app1")
     world.lease_store.grant_to("bob")
     exchange_dead_run(tmp_path, session.cluster, world.lease_store.state.holder.run)
-    run = session.start(plan, replace(YES, interactive=True))
+    run = session.start(plan, YES)
     await finish(run)
     assert re.fullmatch(r"lease taken over .* \(run ffff0000\)", run.events[0].message)
 
@@ -473,7 +473,7 @@ async def test_a_lease_that_could_not_be_released_blocks_only_other_machines(tmp
         with patch.object(type(one.lease_store), "release", side_effect=Refused("no Primary")):
             await finish(one.start(one.make_plan("drain", "app2"), YES))
         await finish(two.start(two.make_plan("drain", "app1"), YES), Outcome.REFUSED)
-        await finish(one.start(one.make_plan("ready", "app2"), replace(YES, interactive=True)))
+        await finish(one.start(one.make_plan("ready", "app2"), YES))
         assert exchange_dead_run(tmp_path / "one", one.cluster) == ()
 
 
@@ -482,7 +482,7 @@ async def test_a_resumed_run_takes_its_own_lease_back_without_a_report(session: 
     store = world.lease_store
     store.state = replace(store.state, holder=store.state.last)
     store.advance_time(-60)
-    await finish(session.resume(stopped, replace(YES, interactive=True)))
+    await finish(session.resume(stopped, YES))
     assert "lease.taken_over" not in read_kinds(session)
     assert read_details(session, "plan.resumed")[0]["fence"] == 2
 

@@ -32,47 +32,33 @@ def read_impacts(session: Session) -> list[tuple[str, str]]:
     return [(r.kind, r.detail["grade"]) for r in session.journal.read_records() if "impact" in r.detail]
 
 
-@pytest.mark.parametrize(
-    ("typed", "is_person", "result"),
-    [
-        (None, True, f"refused: {NOW_DEGRADED}. Read the plan again"),
-        ("app2", True, f"refused: {NOW_DEGRADED}. Read the plan again"),
-        (None, False, f"refused: {NOW_DEGRADED}. Type app2 to confirm (`--confirm app2`)"),
-        ("app1", False, f"refused: {NOW_DEGRADED}. Type app2 to confirm (`--confirm app2`)"),
-        ("app2", False, "done: Stop app2: done"),
-        (CLUSTER, False, "done: Stop app2: done"),
-    ],
-)
-async def test_a_plan_that_has_become_degraded_runs_only_if_the_options_of_a_script_cover_that(
-    tmp_path: Path, typed: str | None, is_person: bool, result: str
-) -> None:
+@pytest.mark.parametrize("typed", [None, "app1", "app2", CLUSTER])
+async def test_no_name_covers_a_plan_that_has_become_degraded(tmp_path: Path, typed: str | None) -> None:
     async with memory_session(tmp_path, name=CLUSTER) as (session, world):
         plan = session.make_plan("stop", "app2")
         world.kill("app3")
-        confirmation = Confirmation("a test", typed, plan.hash, interactive=is_person, is_script=not is_person)
-        assert await describe_end(session.start(plan, confirmation)) == result
-        has_run = result.startswith("done")
-        assert bool(world.command_log) is has_run
-        assert read_impacts(session) == ([("plan.confirmed", "degraded")] if has_run else [])
+        end = await describe_end(session.start(plan, Confirmation("a test", typed)))
+        assert end == f"refused: {NOW_DEGRADED}. Read the plan again"
+        assert (world.command_log, read_impacts(session)) == ([], [])
 
 
 async def test_the_name_of_the_target_does_not_cover_a_plan_that_has_become_unsafe(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.make_plan("add-secondary", "db4")
+        plan = session.make_plan("add-secondary", "db4", {"votes": 1})
         assert plan.text_to_type == "db4"
         world.spares["db4"] = replace(world.spares["db4"], databases=(("billing", 2**35),))
-        end = await describe_end(session.start(plan, Confirmation("a test", "db4", is_script=True)))
+        end = await describe_end(session.start(plan, Confirmation("a test", "db4")))
         assert end.startswith("refused: this plan was graded CAUTION")
         assert "is now unsafe" in end
-        assert f"Type {session.cluster} to confirm" in end
+        assert end.endswith("Read the plan again")
         assert world.command_log == []
 
 
-async def test_a_person_is_asked_only_for_the_name_if_the_plan_has_not_changed(tmp_path: Path) -> None:
+async def test_only_the_name_is_missing_if_the_plan_has_not_changed(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.make_plan("add-secondary", "db4")
-        end = await describe_end(session.start(plan, Confirmation("a test", interactive=True)))
-        assert "Type db4 to confirm (`--confirm db4`). To avoid the warning: use --votes 0" in end
+        plan = session.make_plan("add-secondary", "db4", {"votes": 1})
+        end = await describe_end(session.start(plan, Confirmation("a test")))
+        assert "Type db4 to confirm (`--confirm db4`). To avoid the warning: leave out --votes" in end
         assert end.startswith("refused: this plan is graded CAUTION")
         assert world.command_log == []
 
@@ -83,7 +69,7 @@ async def test_a_plan_that_has_become_safer_runs_with_the_name_that_it_asked_for
         await session.refresh()
         plan = session.make_plan("drain", "app2")
         world.revive("app3")
-        run = session.start(plan, Confirmation("a test", "app2", plan.hash, interactive=True))
+        run = session.start(plan, Confirmation("a test", "app2", plan.hash))
         assert await run.wait() is Outcome.DONE
         assert read_impacts(session) == [("plan.confirmed", "safe")]
 
@@ -94,7 +80,7 @@ async def test_a_degraded_plan_is_worse_when_the_last_spare_node_is_gone(tmp_pat
         await session.refresh()
         plan = session.make_plan("drain", "app2")
         world.kill("app3")
-        result = await describe_end(session.start(plan, Confirmation("a test", "app2", plan.hash, interactive=True)))
+        result = await describe_end(session.start(plan, Confirmation("a test", "app2", plan.hash)))
         assert result.startswith("refused: this plan was graded CAUTION (2 of 3")
         assert "is now graded CAUTION (1 of 3" in result
 
@@ -110,25 +96,22 @@ async def test_a_server_is_not_stopped_but_put_back_if_another_one_was_lost_whil
         assert (world.get_admin_states("app2"), world.stopped_nodes) == ({Admin.READY}, set())
 
 
-@pytest.mark.parametrize(("lost", "outcome"), [(("app3",), Outcome.DONE), (("app1", "app3"), Outcome.FAILED)])
-async def test_the_name_of_the_cluster_covers_losses_between_steps_until_no_other_server_is_left(
-    tmp_path: Path, lost: tuple[str, ...], outcome: Outcome
-) -> None:
+@pytest.mark.parametrize("lost", [("app3",), ("app1", "app3")])
+async def test_the_name_of_the_cluster_covers_no_loss_between_steps(tmp_path: Path, lost: tuple[str, ...]) -> None:
     async with memory_session(tmp_path) as (session, world):
-        run = session.start(session.make_plan("stop", "app2"), Confirmation("a test", session.cluster, is_script=True))
+        run = session.start(session.make_plan("stop", "app2"), Confirmation("a test", session.cluster))
         await reach(run, 1, EventKind.STEP_VERIFIED)
         for server in lost:
             world.kill(server)
-        assert await run.wait() is outcome, run.events[-1].message
-        assert world.get_admin_states("app2") == {Admin.MAINT if outcome is Outcome.DONE else Admin.READY}
+        assert await run.wait() is Outcome.FAILED, run.events[-1].message
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
-async def test_a_name_that_covers_a_worse_impact_does_not_cover_a_failed_check(tmp_path: Path) -> None:
+async def test_no_name_covers_a_check_that_fails_between_steps(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         plan = session.make_plan("restart", "app2")
-        run = session.start(plan, Confirmation("a test", session.cluster, is_script=True))
+        run = session.start(plan, Confirmation("a test", session.cluster))
         await reach(run, 1, EventKind.STEP_VERIFIED)
-        world.kill("app3")
         world.config_error_by_node["app2"] = "unknown directive"
         end = await describe_end(run)
         assert "was not started" in end
@@ -149,11 +132,11 @@ async def expect_resume_to_ask_again(session: Session, world: World, run: str) -
     seen_before = session.plan_resume(run)
     world.kill("app3")
     sent = list(world.command_log)
-    person = Confirmation("a test", interactive=True)
+    person = Confirmation("a test")
     assert (
         await describe_end(session.resume(run, person, seen_before)) == f"refused: {NOW_DEGRADED}. Read the plan again"
     )
-    assert "Type app2" in await describe_end(session.resume(run, Confirmation("a test", is_script=True)))
+    assert "Type app2" in await describe_end(session.resume(run, Confirmation("a test")))
     assert world.command_log == sent
     seen_now = session.plan_resume(run)
     assert await session.resume(run, replace(person, typed_text=seen_now.text_to_type), seen_now).wait() is Outcome.DONE

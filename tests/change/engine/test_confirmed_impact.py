@@ -117,7 +117,6 @@ class Trial:
             "a test",
             typed,
             plan_hash=self.plan.hash if is_person else None,
-            interactive=is_person,
             without_lease=without_lease,
             skip_cooldown=True,
         )

@@ -191,7 +191,7 @@ async def test_the_name_of_the_cluster_confirms_a_degraded_plan(tmp_path: Path, 
         await session.refresh("app2")
         plan = session.make_plan("maint", "app2")
         assert plan.impact.grade is SafetyGrade.DEGRADED
-        confirmation = Confirmation("a test", plan.cluster, is_script=True)
+        confirmation = Confirmation("a test", plan.cluster)
         if verb == "run":
             await finish(session.start(plan, confirmation))
         else:

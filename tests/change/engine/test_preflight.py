@@ -47,21 +47,20 @@ async def test_an_unknown_result_blocks_its_target_only_in_its_own_cluster(sessi
 
 
 @pytest.mark.parametrize(
-    ("interactive", "shown", "current", "outcome"),
+    ("shown", "current", "outcome"),
     [
-        (True, "", "bob", Outcome.REFUSED),
-        (True, "eve", "bob", Outcome.REFUSED),
-        (True, "bob", "bob", Outcome.DONE),
-        (True, "bob", "", Outcome.DONE),
-        (False, "", "bob", Outcome.DONE),
+        ("", "bob", Outcome.REFUSED),
+        ("eve", "bob", Outcome.REFUSED),
+        ("bob", "bob", Outcome.DONE),
+        ("bob", "", Outcome.DONE),
     ],
 )
-async def test_a_person_must_have_seen_whose_hold_the_plan_ends(
-    session: Session, interactive: bool, shown: str, current: str, outcome: Outcome
+async def test_the_confirmed_plan_must_have_named_whose_hold_it_ends(
+    session: Session, shown: str, current: str, outcome: Outcome
 ) -> None:
     plan = alter_plan(session, overridden_hold_owner=shown)
     fresh = replace(plan, overridden_hold_owner=current)
-    message = await finish(start_plan(session, plan, replace(NAMED, interactive=interactive), fresh), outcome)
+    message = await finish(start_plan(session, plan, NAMED, fresh), outcome)
     assert ("now ends the stop or hold of app2 by bob" in message) is (outcome is Outcome.REFUSED)
 
 
@@ -107,7 +106,7 @@ async def test_the_holds_are_read_again(session: Session, world: World) -> None:
     await session.refresh()
     plan = session.make_plan("ready", "app2")
     add_hold(world)
-    run = session.start(plan, replace(YES, interactive=True))
+    run = session.start(plan, YES)
     assert "now ends the stop or hold of app2 by bob" in await finish(run, Outcome.REFUSED)
 
 
@@ -153,7 +152,7 @@ async def test_a_confirmation_covers_only_the_databases_that_were_named(
     world.spares["db4"] = replace(world.spares["db4"], databases=(("scratch", 2**20),))
     await session.refresh_for_plan("add-secondary", "db4")
     plan = session.make_plan("add-secondary", "db4")
-    given = Confirmation("a test", session.cluster, is_script=True) if is_script else confirm_as_person(session, plan)
+    given = Confirmation("a test", session.cluster) if is_script else confirm_as_person(session, plan)
     world.spares["db4"] = replace(world.spares["db4"], databases=(("scratch", 2**20), ("billing", 2**35)))
     assert "now also deletes billing" in await finish(session.start(plan, given), Outcome.REFUSED)
     world.spares["db4"] = replace(world.spares["db4"], databases=(("scratch", 2**21),))

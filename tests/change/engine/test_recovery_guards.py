@@ -17,7 +17,7 @@ from tests.change.memory_session import memory_session
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.25)]
 
-SCRIPT = Confirmation("a test", is_script=True, skip_cooldown=True)
+SCRIPT = Confirmation("a test", skip_cooldown=True)
 
 
 async def interrupt_start(session: Session, node: str) -> str:
@@ -81,7 +81,7 @@ async def test_a_rollback_has_its_own_plan_and_a_script_may_restore_the_former_s
     plan = await session.read_recovery_plan(run_id, roll_back=True)
     assert (plan.title, plan.text_to_type) == ("Roll back start db3", "db3")
     assert [step.command for step in plan.steps] == ["db3: systemctl stop db3"]
-    unread = Confirmation("a test", interactive=True)
+    unread = Confirmation("a test")
     assert "is now graded CAUTION" in await finish(session.undo(run_id, unread), Outcome.REFUSED)
     await finish(session.undo(run_id, SCRIPT))
     assert world.stopped_nodes == {"db3"}

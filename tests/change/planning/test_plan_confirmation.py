@@ -23,20 +23,20 @@ def make_plan(grade: SafetyGrade, **fields: object) -> Plan:
 
 
 @pytest.mark.parametrize(
-    ("grade", "fields", "of_person", "of_script"),
+    ("grade", "fields", "texts"),
     [
-        (SafetyGrade.SAFE, {}, ANY_TEXT, ANY_TEXT),
-        (SafetyGrade.SAFE, {"checks": (UNREAD,)}, {"app2", "shop"}, ANY_TEXT),
-        (SafetyGrade.SAFE, {"overridden_hold_owner": "ann@bastion"}, {"app2", "shop"}, ANY_TEXT),
-        (SafetyGrade.DEGRADED, {}, {"app2", "shop"}, {"app2", "shop"}),
-        (SafetyGrade.DEGRADED, {"checks": (UNREAD,)}, {"app2", "shop"}, {"app2", "shop"}),
-        (SafetyGrade.UNSAFE, {"checks": (UNREAD,)}, {"shop"}, {"shop"}),
+        (SafetyGrade.SAFE, {}, ANY_TEXT),
+        (SafetyGrade.SAFE, {"checks": (UNREAD,)}, {"app2", "shop"}),
+        (SafetyGrade.SAFE, {"overridden_hold_owner": "ann@bastion"}, {"app2", "shop"}),
+        (SafetyGrade.SAFE, {"checks": (replace(UNREAD, unread_cause=None, takes_over_lease=True),)}, {"shop"}),
+        (SafetyGrade.DEGRADED, {}, {"app2", "shop"}),
+        (SafetyGrade.DEGRADED, {"checks": (UNREAD,)}, {"app2", "shop"}),
+        (SafetyGrade.UNSAFE, {"checks": (UNREAD,)}, {"shop"}),
     ],
 )
-def test_the_texts_that_confirm_a_plan(grade, fields, of_person, of_script):
+def test_the_texts_that_confirm_a_plan(grade, fields, texts):
     plan = make_plan(grade, **fields)
-    assert {text for text in ANY_TEXT if plan.is_confirmed_by(text, is_script=False)} == of_person
-    assert {text for text in ANY_TEXT if plan.is_confirmed_by(text, is_script=True)} == of_script
+    assert {text for text in ANY_TEXT if plan.is_confirmed_by(text)} == texts
 
 
 @pytest.mark.parametrize(

@@ -69,7 +69,7 @@ async def test_the_plan_says_what_does_not_fit_and_yes_is_not_enough(tmp_path: P
         text = " ".join("".join(span.text for span in line).strip() for line in present_short_plan(plan, 200))
         assert "the peak of 21 sessions does not fit" in text
         assert "would fill 131% of one server's limit" in text
-        assert await session.start(plan, Confirmation("test", is_script=True)).wait() is Outcome.REFUSED
+        assert await session.start(plan, Confirmation("test")).wait() is Outcome.REFUSED
 
 
 @pytest.mark.parametrize(

@@ -134,9 +134,7 @@ class Day:
         is_script = self.random.random() < 0.25
         with suppress(PlanError):  # its target is gone
             plan = await session.read_recovery_plan(run_id, roll_back=verb == "undo")
-            confirmation = (
-                Confirmation("a test", is_script=True) if is_script else confirm_as_person(session, plan, run_id)
-            )
+            confirmation = Confirmation("a test") if is_script else confirm_as_person(session, plan, run_id)
             await self._follow(verb, getattr(session, verb)(run_id, confirmation, plan))
         if any(run.run_id == run_id for run in session.list_unfinished_runs()):
             await session.close_run(run_id, "a test")

@@ -114,7 +114,6 @@ def find_same_change(op: Operation, target: str, world: World) -> Command | None
 
 
 def list_objections(day: Day, plan: Plan, op: Operation, run: Run) -> Iterator[str]:
-    """A script may restore a degraded state with `--yes`, as in every release, but not end a colleague's hold."""
     yield from (f"a new plan is refused: {check.describe()}" for check in plan.blocking_checks)
     if op.stopped_service and any(step.op.moves_primary for step in plan.steps):
         yield "a new plan would step down first"
@@ -123,9 +122,6 @@ def list_objections(day: Day, plan: Plan, op: Operation, run: Run) -> Iterator[s
     if plan.overridden_hold_owner:
         # A restart restores the state that it has found, and so leaves the hold as it is.
         only_restores = run.plan.effect.is_temporary and run.id not in day.recovered_runs
-        was_confirmed = run.confirmation.is_script and run.plan.overridden_hold_owner == plan.overridden_hold_owner
-        is_weaker = is_weaker and not (only_restores or was_confirmed)
-    elif run.confirmation.is_script:
-        is_weaker = is_weaker and plan.text_to_type == CLUSTER
+        is_weaker = is_weaker and not only_restores
     if is_weaker:
         yield f"a new plan {plan.risk_description}, and {run.confirmation.typed_text} was typed"

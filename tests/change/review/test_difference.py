@@ -48,7 +48,7 @@ async def test_the_engine_accepts_a_first_reading_but_no_other_value(
         await session.refresh_for_plan("restart", "db2")
         plan = session.make_plan("restart", "db2")
         plan = replace(plan, state_fingerprint=tuple({**dict(plan.state_fingerprint), "db2 size": stored}.items()))
-        run = session.start(plan, Confirmation("a test", "db2", plan.hash, interactive=True))
+        run = session.start(plan, Confirmation("a test", "db2", plan.hash))
         assert await run.wait() is outcome, run.events[-1].message
 
 

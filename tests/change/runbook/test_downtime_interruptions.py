@@ -198,7 +198,7 @@ async def test_journal_commands_do_not_use_a_consent_that_has_ended(
         assert len(list_ready_servers()) == 1
         assert not is_in_downtime(later.snapshot)
         plan = await later.read_recovery_plan(change, roll_back=verb == "undo")
-        await finished(getattr(later, verb)(change, Confirmation("x", "shop", is_script=True), plan))
+        await finished(getattr(later, verb)(change, Confirmation("x", "shop"), plan))
     assert list_ready_servers(), [check.describe() for check in plan.checks if "downtime" in check.actual]
 
 
@@ -207,7 +207,7 @@ async def test_an_undo_that_lets_clients_in_names_the_downtime(tmp_path: Path, s
         _, change = await interrupt_change(session, "take out of service (app3)", 3)
         assert is_in_downtime(await session.refresh())
         plan = await session.read_recovery_plan(change, roll_back=True)
-        await finished(session.undo(change, Confirmation("x", is_script=True), plan))
+        await finished(session.undo(change, Confirmation("x"), plan))
     assert list_ready_servers() == [], (plan.impact.grade, plan.impact.summary, plan.text_to_type)
 
 
@@ -280,7 +280,7 @@ async def test_a_reload_by_a_script_works_after_the_downtime_has_ended(tmp_path:
         await run_until(session, "migrate")
         await return_by_hand(session, "app1", "app2")
         plan = await read_plan(session, "reload", "lb1")
-    assert plan.is_confirmed_by(None, is_script=True), plan.impact.summary
+    assert plan.is_confirmed_by(None), plan.impact.summary
 
 
 async def test_a_resume_without_a_primary_does_not_claim_that_clients_reach_a_server(

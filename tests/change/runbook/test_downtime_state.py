@@ -148,7 +148,7 @@ async def test_whatever_may_let_clients_in_names_the_downtime_and_needs_a_name(
     async with open_site(tmp_path, "bob") as bob:
         plan = await read_plan(bob, action, target)
     assert "has begun a planned downtime (version 7.2)" in plan.impact.summary
-    assert not plan.is_confirmed_by(None, is_script=True)
+    assert not plan.is_confirmed_by(None)
 
 
 @pytest.mark.parametrize(("action", "target"), [("restart", "app1"), ("step-down", "db1"), ("maint", "app1")])

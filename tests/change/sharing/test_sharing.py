@@ -191,7 +191,7 @@ async def test_a_plan_does_not_start_if_a_node_failed_while_it_was_shown(tmp_pat
             if question.kind != "plan":
                 return await super().answer(question)
             world(CLUSTER).kill("db3")
-            return Answer(choice="go on", confirmation=Confirmation("a test", question.text_to_type, interactive=True))
+            return Answer(choice="go on", confirmation=Confirmation("a test", question.text_to_type))
 
     async with open_console(tmp_path, "ann") as ann:
         _, events = await followed(await start_patch(ann, SlowOperator()))

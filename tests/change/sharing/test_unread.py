@@ -102,7 +102,7 @@ async def test_every_action_asks_for_a_name_while_the_holds_are_unknown(tmp_path
         unread = replace(session.snapshot, holds_problem=DENIED)
         plan = session.plan_on_snapshot(unread, action, example.target, example.parameters)
     assert HOLDS_CHECK_NAME in list_unread(plan)
-    assert not plan.is_confirmed_by(None, is_script=False)
+    assert not plan.is_confirmed_by(None)
 
 
 async def test_a_plan_waits_for_slow_holds_and_then_names_the_colleague(tmp_path: Path) -> None:
@@ -123,10 +123,9 @@ async def test_holds_that_are_too_old_are_unknown_until_they_are_read_again(tmp_
             assert (await wait_for_plan(session, "drain")).text_to_type is None
 
 
-@pytest.mark.parametrize(("is_script", "outcome"), [(False, Outcome.REFUSED), (True, Outcome.DONE)])
 @pytest.mark.parametrize(("is_readable", "subject"), [(True, ALICE), (False, HOLDS_CHECK_NAME)])
 async def test_a_hold_that_the_confirmed_plan_did_not_show_never_ends_silently(
-    tmp_path: Path, is_readable: bool, subject: str, is_script: bool, outcome: Outcome
+    tmp_path: Path, is_readable: bool, subject: str
 ) -> None:
     async with memory_session(tmp_path / "alice") as (alice, world):
         await drain_as_alice(alice, world)
@@ -134,10 +133,10 @@ async def test_a_hold_that_the_confirmed_plan_did_not_show_never_ends_silently(
         async with memory_session(tmp_path / "bob", name=alice.cluster) as (bob, _):
             plan = bob.plan_on_snapshot(replace(bob.snapshot, holds=(), holds_problem=""), "ready", "app2", {})
             assert plan.text_to_type is None
-            run = bob.start(plan, Confirmation("test", is_script=is_script))
-            assert await run.wait() is outcome
+            run = bob.start(plan, Confirmation("test"))
+            assert await run.wait() is Outcome.REFUSED
     assert subject in run.events[0].message
-    assert ("app2" in world.lease_store.holds) is (outcome is Outcome.REFUSED)
+    assert "app2" in world.lease_store.holds
 
 
 @pytest.mark.parametrize("action", ["drain", "stop"])

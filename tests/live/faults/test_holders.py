@@ -19,7 +19,7 @@ from tests.live.faults.cluster import Cluster, read_until
 
 pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.timeout(300)]
 
-YES = Confirmation("a test", interactive=True)
+YES = Confirmation("a test")
 SESSIONS_UNTIL_SIGCONT = """
 import signal
 world("shop").set_sessions("app2", 1)

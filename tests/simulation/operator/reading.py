@@ -29,7 +29,7 @@ def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_ne
 
 def is_called_safe(plan: Plan) -> bool:
     """Whether a script can confirm it with `--yes` alone."""
-    return plan.is_confirmed_by(None, is_script=True)
+    return plan.is_confirmed_by(None)
 
 
 def read_tolerated_losses(snapshot: Snapshot) -> dict[str, int]:

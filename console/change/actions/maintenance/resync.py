@@ -19,7 +19,7 @@ from console.change.actions.maintenance.checks import (
     list_data_members,
 )
 from console.change.actions.members import configuration as members
-from console.change.actions.members.elections import announce_takeover
+from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes.checks import check_service, check_service_permission
 from console.change.actions.nodes.service import START_TIMEOUT_S, find_node, make_stop_step
 from console.change.operations.maintenance.data_copies import check_other_data_copies
@@ -31,6 +31,8 @@ from console.change.operations.maintenance.data_proofs import (
 )
 from console.change.operations.maintenance.operations import MoveDataFilesAside
 from console.change.operations.members.fixes import UNREAD_FIX
+from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
+from console.change.operations.members.long_reads import LONG_READS_PARAMETER
 from console.change.operations.members.member_state import check_member_state
 from console.change.operations.members.sync_checks import DISK_SAFETY_FACTOR, describe_sync_duration
 from console.change.operations.nodes.operations import StartOrStopService
@@ -184,7 +186,6 @@ def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | No
         yield f"Only the files of the database are moved. These stay in {data.directory.path}: {files}."
     yield describe_sync_duration(snapshot.replica_set)
     yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
-    yield from announce_takeover(snapshot, member, "the sync")
 
 
 def _suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:
@@ -226,11 +227,11 @@ ACTION = Action(
     description="Move the data of a member aside, and let it copy everything again",
     tier="replica_set",
     effect=Effect.RESTART,
-    draft_plan=make_plan,
+    draft_plan=plan_elections(make_plan, ends_stop=True),
     find_reversal=None,
     capabilities=(MovesDataDirectory,),
     question_types=(DataQuestion,),
-    parameters=PARAMETERS,
+    parameters=(*PARAMETERS, MEANWHILE_PARAMETER, LONG_READS_PARAMETER),
     list_targets=list_data_members,
     is_destructive=True,
     check_resume=_check_resume,

@@ -1,13 +1,14 @@
 """add-secondary: add a spare member without a vote, wait for its initial sync, then give it its vote, if any."""
 
-import json
 from collections.abc import Iterator, Mapping
+from math import inf
 
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import check_kernel, check_spare_can_join
-from console.change.actions.members.elections import announce_takeover
+from console.change.actions.members.elections import add_hand_back
+from console.change.actions.members.member_settings import make_member_config
 from console.change.actions.members.tag_checks import check_tags, list_client_notes
 from console.change.operations.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
 from console.change.operations.members.member_state import HEALTHY_STATES, check_member_state
@@ -24,21 +25,22 @@ from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_s
 from console.cluster.configuration import MemberConfigs
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.prediction import simulate_member_added
-from console.cluster.snapshot import Member, Snapshot, SpareMember
+from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import NewMemberQuestion
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Reconfigures
-from console.values.abridged import Abridged, abridge
+from console.values.abridged import Abridged
+from console.values.duration import Duration
 
 CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 """The possible actions if the initial sync is not finished at the deadline."""
 
 
-def _propose_votes(snapshot: Snapshot, target: str) -> int | None:
+def _propose_votes(snapshot: Snapshot, target: str) -> int:
     """No vote beside 3, 5 or 7 voters: it would raise the majority, but not the number of members that may fail."""
     votes = snapshot.replica_set.votes
-    return 0 if votes > 1 and votes % 2 else None
+    return 0 if votes > 1 and votes % 2 else 1
 
 
 PARAMETERS = (
@@ -46,7 +48,7 @@ PARAMETERS = (
         name="votes",
         value_type=int,
         default=1,
-        description="Votes after the initial sync; 0: never Primary. Beside 3, 5 or 7 voters, the form proposes 0",
+        description="Votes after the initial sync; 0: never Primary. Unless given, it keeps the voters odd",
         hint="0 or 1; keep the number of voters odd",
         propose_value=_propose_votes,
         minimum=0,
@@ -60,10 +62,10 @@ PARAMETERS = (
         name="priority",
         value_type=float,
         default=1.0,
-        description="Priority if it has a vote; 0: never Primary. For more than 1, run set-priority afterwards",
-        hint="0 to 1; 0: never Primary",
+        description="Priority if it has a vote; 0: never Primary",
+        hint="0 to 1000; 0: never Primary",
         minimum=0,
-        maximum=1,
+        maximum=1000,
         is_rare=True,
         omit_default_from_plan=True,
     ),
@@ -75,18 +77,38 @@ PARAMETERS = (
         is_rare=True,
         omit_default_from_plan=True,
     ),
+    Parameter(
+        name="hidden",
+        value_type=str,
+        default="no",
+        description="Hide the member from clients; it never becomes Primary",
+        choices=("no", "yes"),
+        is_rare=True,
+        omit_default_from_plan=True,
+    ),
+    Parameter(
+        name="delay",
+        value_type=Duration,
+        default=0,
+        description="How far the member stays behind on purpose; it never becomes Primary",
+        minimum=0,
+        maximum=366 * 86400,
+        is_rare=True,
+        omit_default_from_plan=True,
+    ),
 )
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Add it without a vote, wait until it is SECONDARY and has caught up, then give it its vote."""
     spare = _find_spare(snapshot, target)
-    votes = int(parameters["votes"])
-    priority = float(parameters["priority"]) if votes else 0.0
-    wanted = MemberConfig(
-        address=spare.address, votes=votes, priority=priority, options=parse_tags(str(parameters["tags"]))
-    )
+    wanted = make_member_config(spare.address, parameters)
+    votes = wanted.votes
     replica_set = snapshot.replica_set
+    # With a higher priority than the Primary's, it would call an election. It gets that by a hand-back.
+    joining = replace(
+        wanted, priority=min(wanted.priority, replica_set.primary.priority if replica_set.primary else inf)
+    )
     checks: tuple[Check, ...] = (
         *members.check_reconfig(replica_set, (*members.get_member_configs(snapshot), wanted)),
         *(check_member_state(m, HEALTHY_STATES) for m in replica_set.members if m.configured),
@@ -95,50 +117,20 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         *check_tags(replica_set, spare.name, wanted),
         *((_check_voter_count(replica_set.votes),) if votes else ()),
     )
-    return Plan(
+    plan = Plan(
         title=f"Add {spare.name} to the replica set" + ("" if votes else " without a vote"),
         checks=checks,
-        steps=_make_steps(snapshot, spare, wanted, float(parameters["deadline"])),
+        steps=_make_steps(snapshot, spare, joining, float(parameters["deadline"])),
         risks=tuple(_list_risks(snapshot, spare, votes)),
         state_fingerprint=(*members.make_state_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
-        notes=(
-            *_list_notes(snapshot, spare, votes),
-            *announce_takeover(snapshot, Member(name=spare.name, address=spare.address, priority=priority), "its sync"),
-            *list_client_notes(replica_set, spare.name, wanted),
-        ),
+        notes=(*_list_notes(snapshot, spare, votes), *list_client_notes(replica_set, wanted)),
     )
+    return plan if joining == wanted else add_hand_back(plan, snapshot, spare.name, wanted.priority)
 
 
 def _check_voter_count(voters: int) -> Check:
     check = members.check_voter_count_is_odd(voters, voters + 1)
-    return replace(check, fix="use --votes 0, unless you will add or remove another voter")
-
-
-def choose_parameters_like(config: MemberConfig) -> dict[str, ParameterValue]:
-    """Those that give a new member this vote, this priority up to 1, and these tags; without the defaults."""
-    parameters: dict[str, ParameterValue] = {}
-    if not config.votes:
-        parameters["votes"] = 0
-    elif config.priority < 1:
-        parameters["priority"] = config.priority
-    if config.tags:
-        parameters["tags"] = format_tags(config)
-    return parameters
-
-
-def format_tags(config: MemberConfig) -> str:
-    return ",".join(f"{name}={value}" for name, value in config.tags)
-
-
-def parse_tags(text: str) -> tuple[str, ...]:
-    """`site=b,rack=2` as the options of a member. Raises PlanError."""
-    tags = {}
-    for tag in filter(None, text.split(",")):
-        name, separator, value = map(str.strip, tag.partition("="))
-        if not name or not separator or name in tags:
-            raise PlanError(f"expected NAME=VALUE, with each name once, got '{tag}'", parameter="tags")
-        tags[name] = value
-    return tuple(f"tags.{name}={json.dumps(value)}" for name, value in sorted(tags.items()))
+    return replace(check, fix="leave out --votes, unless you will add or remove another voter")
 
 
 def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
@@ -208,20 +200,18 @@ def _list_risks(snapshot: Snapshot, spare: SpareMember, votes: int) -> Iterator[
     if spare.databases:
         loss = f"the initial sync deletes the data on {spare.name}: {format_sizes(spare.databases)}"
         yield Risk(RiskKind.DATA_LOSS, loss, deleted=tuple(name for name, _ in spare.databases))
+    elif spare.databases is None and spare.empty and spare.awaits_config:
+        yield Risk(
+            RiskKind.DATA_LOSS, f"the initial sync deletes any databases on {spare.name}, which could not be listed"
+        )
     if votes:
         yield from members.list_even_voter_risks(simulate_member_added(snapshot, spare.name).replica_set.votes)
 
 
 def _list_notes(snapshot: Snapshot, spare: SpareMember, votes: int) -> tuple[str, ...]:
-    deletion = f"The initial sync deletes all databases on {spare.name}."
-    if spare.databases == ():
-        deletion = f"The initial sync deletes nothing, because {spare.name} has no databases."
-    duration = describe_sync_duration(snapshot.replica_set)
-    data_note = (
-        f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."
-        if spare.former
-        else Abridged(f"{deletion} {duration}", f"{deletion} {abridge(duration)}")
-    )
+    data_note = describe_sync_duration(snapshot.replica_set)
+    if spare.former:
+        data_note = f"{spare.name} was a member of this set, and continues from its data."
     vote_note = f"{spare.name} gets no vote: it keeps a copy of the data, but never becomes Primary."
     if votes:
         vote_note = f"{spare.name} gets its vote when it has caught up. Until then it adds no fault tolerance."
@@ -235,7 +225,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         votes = int(plan.parameters["votes"])
         after = members.replace_member_config(members.get_member_configs(snapshot), member.address, votes=votes)
         return members.check_reconfig(snapshot.replica_set, after)
-    return make_plan(snapshot, plan.target, ACTION.parse_parameters(plan.parameters)).checks
+    return ACTION.make_plan(snapshot, plan.target, plan.parameters).checks
 
 
 ACTION = Action(

@@ -134,10 +134,10 @@ def _check_data(spare: SpareMember) -> Check:
 
 
 def _check_databases(spare: SpareMember) -> Check:
-    """Only a warning: existing databases make the plan unsafe, and they cannot always be listed."""
+    """Only a warning, because databases make the plan unsafe, as does a list that cannot be read."""
     if spare.databases is None:
         value = f"not checked: {spare.databases_problem or 'its plugin does not list them'}"
-        fix: str = Abridged("check on its host that its data directory has none", "check that it has no databases")
+        fix = "set `data_path` of its node, and install the rules that `watchkeeper config roles` prints"
     else:
         value = format_sizes(spare.databases) or "none"
         fix = "make a backup if you need them"
@@ -145,7 +145,7 @@ def _check_databases(spare: SpareMember) -> Check:
         name=f"databases on {spare.name}",
         ok=spare.databases == (),
         actual=value,
-        expected=Abridged("none, as the initial sync deletes them"),  # a note says so
+        expected=Abridged("none, as the initial sync deletes them"),  # the impact says so
         fix=fix,
         is_warning_only=True,
     )

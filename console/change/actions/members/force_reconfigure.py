@@ -135,8 +135,6 @@ def _check_electable(after: MemberConfigs) -> Check:
 
 def _list_notes(lost_names: str) -> tuple[str, ...]:
     return (
-        f"Writes that had reached only {lost_names} are lost, even if they were acknowledged by a majority: they "
-        "are rolled back, not merged.",
         f"If {lost_names} are still running where this console cannot reach them, they may have their own Primary, "
         "and both sides would accept writes. Make sure that they are stopped.",
         f"Do not simply restart {lost_names}: empty each data directory first, then use `add-secondary`.",

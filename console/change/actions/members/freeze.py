@@ -5,13 +5,12 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
-from console.change.actions.members import set_priority, step_down
+from console.change.actions.members import set_priority
 from console.change.operations.members.configuration_proofs import StaysSecondary
 from console.change.operations.members.member_state import check_member_state
 from console.change.operations.members.operations import Freeze
 from console.change.values.action import Action, Parameter, ParameterValue, make_reversal_finder
-from console.change.values.plan import Plan, Step, merge_checks
-from console.cluster.replication.successors import find_preferred_member
+from console.change.values.plan import Plan, Step
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Freezes
@@ -36,35 +35,12 @@ def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Para
     hold = snapshot.find_priority_hold(member.name)
     if hold is None:
         return unfreeze
-    restore = set_priority.make_plan(snapshot, target, {"priority": hold.original_priority})
     # The priority comes second: with it, the member may become Primary, which refuses the other command.
-    steps = restore.steps if unfreeze.blocking_checks else (*unfreeze.steps, *restore.steps)
-    plan = replace(restore, title=f"Restore the priority of {member.name}", steps=steps)
-    handover = _plan_handover(snapshot, plan, member.name)
-    if handover is None:
-        return plan
-    takeover_notes = set_priority.describe_takeover(snapshot, member, hold.original_priority)
-    return replace(
-        plan,
-        checks=tuple(merge_checks(plan.checks, handover.checks)),
-        steps=(*plan.steps, *handover.steps),
-        notes=(*(note for note in plan.notes if note not in takeover_notes), *handover.notes),
-    )
-
-
-def _plan_handover(snapshot: Snapshot, restore: Plan, name: str) -> Plan | None:
-    """The step-down in favour of a member whose restored priority is the highest; None if it cannot take over now.
-
-    Without it, the member calls an election while the Primary still accepts writes. If one arrives during the vote, the
-    member loses, and there is no Primary for an election timeout. A step-down pauses the writes first.
-    """
-    for step in restore.steps:
+    first_steps = () if unfreeze.blocking_checks else unfreeze.steps
+    for step in first_steps:
         snapshot = step.op.predict_snapshot(snapshot)
-    preferred = find_preferred_member(snapshot.replica_set)
-    if preferred is None or preferred.name != name:
-        return None
-    handover = step_down.ACTION.draft_plan(snapshot, "", step_down.ACTION.parse_parameters({"to": name}))
-    return None if handover.blocking_checks else handover
+    restore = set_priority.make_plan(snapshot, target, {"priority": hold.original_priority})
+    return replace(restore, title=f"Restore the priority of {member.name}", steps=(*first_steps, *restore.steps))
 
 
 def _list_unfreeze_targets(snapshot: Snapshot) -> tuple[str, ...]:

@@ -3,13 +3,14 @@
 from collections.abc import Mapping
 
 from console.change.actions.members import configuration as members
-from console.change.actions.members.add_secondary import choose_parameters_like
+from console.change.actions.members.member_settings import choose_parameters_like, find_present_settings
 from console.change.operations.members.configuration_proofs import MemberRemoved
 from console.change.operations.members.fixes import suggest_more_members, suggest_set_fix
+from console.change.operations.members.long_reads import LONG_READS_PARAMETER
+from console.change.operations.members.long_writes import DEADLINE_PARAMETER
 from console.change.operations.members.stop_checks import check_writes_without_member, mark_outdated_members_unknown
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan
-from console.cluster.configuration import to_member_config
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.prediction import simulate_member_removed
 from console.cluster.replication.successors import can_become_primary, list_electable_members
@@ -88,8 +89,8 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction:
-    member = before.find_member(plan.target)
-    parameters = choose_parameters_like(to_member_config(member)) if member and member.configured else {}
+    settings = find_present_settings(before, plan.target)
+    parameters = choose_parameters_like(settings) if settings else {}
     return ReverseAction(action="add-secondary", target=plan.target, parameters=tuple(parameters.items()))
 
 
@@ -101,6 +102,7 @@ ACTION = Action(
     draft_plan=make_plan,
     find_reversal=_find_reversal,
     capabilities=(Reconfigures,),
+    parameters=(LONG_READS_PARAMETER, DEADLINE_PARAMETER),
     list_targets=members.list_secondaries,
     is_destructive=True,
 )

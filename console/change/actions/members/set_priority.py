@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
+from console.change.actions.members import step_down
 from console.change.journal.record import format_user_at_host
 from console.change.values.action import (
     Action,
@@ -14,8 +15,8 @@ from console.change.values.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.values.plan import Check, Plan
-from console.cluster.replication.successors import list_electable_members
+from console.change.values.plan import Check, Plan, merge_checks
+from console.cluster.replication.successors import find_preferred_member, list_electable_members
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures
@@ -34,7 +35,7 @@ PARAMETERS = (
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One reconfiguration; the rollback restores the previous value."""
+    """One reconfiguration, and a step-down if another member than the Primary then has the highest priority."""
     member = members.find_member(snapshot, target)
     priority = float(parameters["priority"])
     before = members.get_member_configs(snapshot)
@@ -46,8 +47,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(*members.check_reconfig(snapshot.replica_set, after), *_check_priority(snapshot, member, priority)),
         steps=() if member.priority == priority else (step,),
         state_fingerprint=members.make_state_fingerprint(snapshot),
-        notes=describe_takeover(snapshot, member, priority),
+        notes=_describe_takeover(snapshot, member, priority),
     )
+    if plan.steps and (handover := _plan_handover(step.op.predict_snapshot(snapshot))):
+        checks = tuple(merge_checks(plan.checks, handover.checks))
+        plan = replace(plan, checks=checks, steps=(step, *handover.steps), notes=handover.notes)
     hold = snapshot.find_priority_hold(member.name)
     if hold is None or not plan.steps:
         return plan
@@ -56,6 +60,18 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         notes=(f"This ends the hold of {member.name}: {hold.describe()}", *plan.notes),
         overridden_hold_owner="" if hold.owner == format_user_at_host() else hold.owner,
     )
+
+
+def _plan_handover(snapshot: Snapshot) -> Plan | None:
+    """The step-down in favour of the member with the highest priority; None if there is none that can take over now.
+
+    Without it, that member calls an election of its own, which does not wait for long writes.
+    """
+    preferred = find_preferred_member(snapshot.replica_set)
+    if preferred is None:
+        return None
+    handover = step_down.ACTION.make_plan(snapshot, "", {"to": preferred.name})
+    return None if handover.blocking_checks else handover
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:
@@ -101,7 +117,7 @@ def _describe_later_takeover(snapshot: Snapshot, primary: Member, member: Member
     return (Caveat(note, CaveatCode.ELECTION),)
 
 
-def describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
+def _describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
     """Whether an election follows, and which member will win it."""
     primary = snapshot.replica_set.primary
     if primary is None:

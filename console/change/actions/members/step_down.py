@@ -1,16 +1,14 @@
 """step-down: ask the Primary to hand over to an up-to-date secondary, never with force."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from console.change.actions.members import configuration as members
 from console.change.actions.members import step_down_to
 from console.change.actions.members.elections import plan_elections
-from console.change.operations.members import long_writes
-from console.change.operations.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
+from console.change.operations.members import handover, long_reads, long_writes
 from console.change.operations.members.fixes import suggest_more_members, suggest_set_fix
 from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
 from console.change.operations.members.member_state import check_backup_lock, check_primary
-from console.change.operations.members.operations import StepDown
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -29,30 +27,30 @@ from console.cluster.replication.successors import (
     list_successors,
     list_up_to_date_members,
 )
-from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
+from console.cluster.snapshot import Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
 from console.ports.protocols import StepsDown
 from console.values.abridged import Abridged
 from console.values.duration import Duration
 
-ELECTION_TIMEOUT_S = 30.0
-"""The time limit for a new Primary: without a handover, an election starts after its timeout (default 10 s)."""
-
+MIN_PERIOD_S = 30
+"""MongoDB needs a period that is longer than the time to catch up."""
 PARAMETERS = (
     Parameter(
         name="period",
         value_type=Duration,
-        default=60,
+        default=0,
         description="How long the old Primary does not seek election",
-        minimum=30,
+        default_description="until its successor is proved",
+        minimum=0,
         maximum=86400,
         is_rare=True,
     ),
     Parameter(
         name="catch-up",
         value_type=Duration,
-        default=10,
+        default=handover.DEFAULT_CATCH_UP_S,
         description="How long to wait for a secondary to catch up; no write succeeds meanwhile",
         minimum=1,
         maximum=29,
@@ -61,12 +59,15 @@ PARAMETERS = (
     step_down_to.SUCCESSOR_PARAMETER,
     KEEP_AWAY_PARAMETER,
     long_writes.LONG_WRITES_PARAMETER,
+    long_reads.LONG_READS_PARAMETER,
     long_writes.DEADLINE_PARAMETER,
 )
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One step; the proof is one new writable Primary in a higher term, confirmed by every reachable member."""
+    """The proof is one new writable Primary in a higher term, confirmed by every reachable member."""
+    if 0 < float(parameters["period"]) < MIN_PERIOD_S:
+        raise PlanError(f"expected 0, or at least {MIN_PERIOD_S} s, got {parameters['period']}", parameter="period")
     replica_set = snapshot.replica_set
     primary = replica_set.primary
     if not snapshot.find_member(target) and target == replica_set.name:
@@ -93,56 +94,33 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             _check_eligible(replica_set, candidates, ready_soon),
             *(_check_candidate(c) for c in candidates if _is_meant_to_take_over(snapshot, c.member)),
         ),
-        steps=(_make_step(replica_set, primary, chosen, successors, parameters),) if primary else (),
+        steps=tuple(_make_steps(replica_set, primary, chosen, successors, parameters)) if primary else (),
         state_fingerprint=make_state_fingerprint(replica_set),
         notes=_list_notes(replica_set, successors, parameters),
     )
     return step_down_to.add_handover_steps(plan, snapshot, chosen, candidates, ready_soon) if chosen else plan
 
 
-def _make_step(
+def _make_steps(
     replica_set: ReplicaSet,
     primary: Member,
     chosen: str,
     successors: list[str],
     parameters: Mapping[str, ParameterValue],
-) -> Step:
-    return Step(
-        description=Abridged(f"ask {primary.name} to step down and hand over", f"ask {primary.name} to step down"),
-        op=StepDown(
-            address=primary.address,
-            step_down_period_s=int(parameters["period"]),
-            catch_up_timeout_s=int(parameters["catch-up"]),
-            term=primary.term or 0,
-            sync_source_overrides=_plan_sync_sources(replica_set, primary, successors),
-        ),
-        # Without writes the lag can look high for a moment: check it again right before the command.
-        precondition=PrimaryCanStepDown(chosen),
-        proof=HasNewPrimary(old_primary=primary.name, term=primary.term or 0, successor=chosen),
-        undo_note="only a new step-down moves the Primary back",
-        timeout_s=ELECTION_TIMEOUT_S + int(parameters["catch-up"]),
+) -> Iterator[Step]:
+    """The period is ended only if the old Primary does not outrank its successor, or it would return at once."""
+    period_s = int(parameters["period"])
+    successor = next((member for member in replica_set.members if member.name in successors[:1]), None)
+    yield handover.make_step_down_step(
+        replica_set,
+        primary,
+        successor.name if successor else "",
+        chosen=chosen,
+        period_s=period_s or handover.DEFAULT_PERIOD_S,
+        catch_up_s=int(parameters["catch-up"]),
     )
-
-
-def _plan_sync_sources(replica_set: ReplicaSet, primary: Member, successors: list[str]) -> tuple[tuple[str, str], ...]:
-    """(member, sync source) at the handover: the likely successor from the Primary, the others from the successor.
-
-    The current sync sources are ignored: they can change at any time, and the plan would change with them.
-    """
-    successor = next((m for m in replica_set.members if m.name in successors[:1]), None)
-    if successor is None:
-        return ()
-    followers = tuple(
-        (member.address, successor.address)
-        for member in replica_set.members
-        if member.health is Health.UP
-        and member.state is MemberState.SECONDARY
-        and member.voting
-        and not member.delay_s
-        and not member.backup_lock
-        and member is not successor
-    )
-    return ((successor.address, primary.address), *followers) if followers else ()
+    if not period_s and (successor is None or primary.priority <= successor.priority):
+        yield handover.make_period_end_step(primary)
 
 
 def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:

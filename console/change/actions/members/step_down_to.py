@@ -11,7 +11,6 @@ from console.change.values.action import Parameter
 from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.replication.successors import Successor
 from console.cluster.snapshot import Member, MemberState, Snapshot
-from console.values.abridged import Abridged
 
 MAX_PRIORITY = 1000.0
 HANDOVER_DURATION_S = 8.0
@@ -62,7 +61,6 @@ def add_handover_steps(
         ),
         steps=steps,
         state_fingerprint=(*plan.state_fingerprint, *members.make_state_fingerprint(snapshot)),
-        notes=(*plan.notes, *(_list_notes(successor, highest) if len(steps) > 1 else ())),
     )
 
 
@@ -124,11 +122,3 @@ def _check_election_timeout(timeout_s: float) -> Check:
         expected=f"at least {HANDOVER_DURATION_S:g} s, the time for the handover",
         fix="leave out --to",
     )
-
-
-def _list_notes(successor: Member, highest: float) -> tuple[str, ...]:
-    note = (
-        f"The configuration changes twice: {successor.name} has priority {highest + 1:g} during the handover and "
-        f"{successor.priority:g} again afterwards. Each change takes about 2 s and does not interrupt writes."
-    )
-    return (Abridged(note),)  # the steps show it

@@ -28,11 +28,12 @@ def check_tags(replica_set: ReplicaSet, name: str, wanted: MemberConfig) -> Iter
         expected=f"like those of the members ({', '.join(values)})" if values else "those of the write concerns",
         fix=f"add {example} to --tags",
         is_warning_only=True,
+        is_harm=True,
     )
 
 
-def list_client_notes(replica_set: ReplicaSet, name: str, wanted: MemberConfig) -> Iterator[str]:
-    """What an operator of a set with tags, hidden or delayed members may not expect."""
+def list_client_notes(replica_set: ReplicaSet, wanted: MemberConfig) -> Iterator[str]:
+    """What an operator of a set with tags may not expect."""
     members = _list_data_members(replica_set)
     known = {tag for member in members for tag in member.tags}
     for tag, value in wanted.tags:
@@ -40,8 +41,6 @@ def list_client_notes(replica_set: ReplicaSet, name: str, wanted: MemberConfig) 
         if concerns and (tag, value) not in known:
             effect = f"it counts as a further {tag} for the write {_describe_concerns(concerns)}"
             yield f"No member has {tag}={value} yet: {effect}."
-    if special := [member.name for member in members if member.hidden or member.delay_s]:
-        yield f"Unlike {join_names(special)}, {name} is neither hidden nor delayed: clients may read from it."
 
 
 def _list_data_members(replica_set: ReplicaSet) -> list[Member]:

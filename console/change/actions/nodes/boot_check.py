@@ -21,4 +21,5 @@ def check_start_at_boot(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
             expected="enabled",
             fix=f"on its host, {node.boot_fix}",
             is_warning_only=True,
+            is_harm=plan.effect is Effect.ADD,  # the addition would not outlast a reboot
         )

@@ -15,7 +15,9 @@ from console.change.actions.members import step_down
 from console.change.actions.pools import drain
 from console.change.actions.pools import servers as pool
 from console.change.operations.balancers.proofs import BalancerUp, OtherBalancersCanServe
-from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
+from console.change.operations.members.handover import DEFAULT_PERIOD_S
+from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
+from console.change.operations.members.long_reads import LONG_READS_PARAMETER
 from console.change.operations.members.long_writes import LONG_WRITES_PARAMETER
 from console.change.operations.nodes.node_state import is_down, list_running_peers
 from console.change.operations.nodes.operations import StartOrStopService
@@ -47,20 +49,22 @@ START_TIMEOUT_S = 90.0
 """The time limit for a start, until the node is in service again."""
 MIN_STABLE_TIME_S = 1.0
 
+ABSENCE_PARAMETER = Parameter(
+    name="absence",
+    value_type=Duration,
+    default=120.0,
+    description="How long a member may be down; the oplog must cover twice that time",
+    minimum=10,
+    maximum=86400,
+    tier="replica_set",
+    is_rare=True,
+)
 PARAMETERS = (
     *(replace(parameter, tier="app") for parameter in drain.DEADLINE_PARAMETERS),
-    Parameter(
-        name="absence",
-        value_type=Duration,
-        default=120.0,
-        description="How long a member may be down; the oplog must cover twice that time",
-        minimum=10,
-        maximum=86400,
-        tier="replica_set",
-        is_rare=True,
-    ),
-    KEEP_AWAY_PARAMETER,
+    ABSENCE_PARAMETER,
+    MEANWHILE_PARAMETER,
     LONG_WRITES_PARAMETER,
+    LONG_READS_PARAMETER,
 )
 
 
@@ -237,7 +241,8 @@ def plan_step_down(snapshot: Snapshot, roles: NodeComponents) -> Plan | None:
     """The plan that makes another member Primary before this one is stopped; None if it is not Primary."""
     if roles.member is None or not roles.member.writable:
         return None
-    return step_down.make_plan(snapshot, roles.node.name, step_down.ACTION.parse_parameters({}))
+    lasting_period = {"period": DEFAULT_PERIOD_S}  # it must not be elected before its stop, which ends the period
+    return step_down.make_plan(snapshot, roles.node.name, step_down.ACTION.parse_parameters(lasting_period))
 
 
 def make_stop_step(node: Node, precondition: Proof | None, availability: Proof) -> Step:

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.actions.balancers.handover import add_steps_around_start, warn_of_missing_servers
-from console.change.actions.members.elections import announce_takeover
+from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.service import START_TIMEOUT_S, can_redirect_traffic, make_start_step
 from console.change.actions.nodes.start_checks import NodeToStart, check_start, find_node_to_start
@@ -14,6 +14,7 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.operations.balancers.proofs import BalancerUp
+from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
 from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
 from console.change.operations.pools.operations import to_backend_server
@@ -199,8 +200,6 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
         yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into service."
     if roles.server_to_enable:
         yield from reload.list_admin_state_reset_notes(snapshot, roles.server_to_enable, Admin.READY, {})
-    if roles.member:
-        yield from announce_takeover(snapshot, roles.member, "the start")
     if not roles.balancer or find_failover_status(snapshot, name):
         return
     if not roles.is_running and len(snapshot.balancers) > 1:
@@ -238,10 +237,10 @@ ACTION = Action(
     description="Start the service of a node, and wait until it works",
     tier="node",
     effect=Effect.START,
-    draft_plan=skip_down_balancers(make_plan),
+    draft_plan=skip_down_balancers(plan_elections(make_plan, ends_stop=True)),
     find_reversal=_find_reversal,
     check_resume=_check_resume,
-    parameters=PARAMETERS,
+    parameters=(*PARAMETERS, MEANWHILE_PARAMETER),
     list_targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),
     would_repair_target=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
     repairs_replica_set=True,

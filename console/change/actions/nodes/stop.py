@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from console.change.actions.balancers.handover import make_address_release_steps
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
@@ -17,6 +19,13 @@ from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes
 from console.cluster.text import join_names
+
+STOP_ABSENCE_S = 3600.0
+"""A stop has no end, so the oplog must last for the work that usually follows it, such as a patch."""
+STOP_PARAMETERS = tuple(
+    replace(parameter, default=STOP_ABSENCE_S) if parameter is service.ABSENCE_PARAMETER else parameter
+    for parameter in service.PARAMETERS
+)
 
 
 def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -87,7 +96,7 @@ STOP_ACTION = Action(
     draft_plan=skip_down_balancers(plan_elections(plan_stop)),
     find_reversal=_find_reversal,
     check_resume=check_resume,
-    parameters=service.PARAMETERS,
+    parameters=STOP_PARAMETERS,
     list_targets=service.list_targets,
 )
 RESTART_ACTION = Action(

@@ -15,7 +15,6 @@ from console.change.operations.pools.traffic_notes import list_return_notes
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.cluster.findings.pools import describe_state_file_conflicts, explain_disabled_entries, join_backend_names
-from console.cluster.findings.steps import list_unrepaired_servers
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
@@ -89,8 +88,6 @@ def _describe_enabling(entry: PoolMember) -> str:
 
 def _list_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
     """Which agent checks are turned on, and what may keep the server out of service."""
-    if server.name in list_unrepaired_servers(snapshot):
-        yield f"{server.name} has not been seen to work since it failed. It is taken out again if requests fail."
     if disabled := server.entries_disabled_by_balancer:
         yield f"{server.name} gets no clients while {explain_disabled_entries(disabled)}."
     if agents_off := [entry for entry in server.entries if entry.agent is False]:

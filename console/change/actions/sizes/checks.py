@@ -86,6 +86,7 @@ def check_memory_of_machine(snapshot: Snapshot, node: Node, wanted: Size) -> Ite
         expected=f"at least {format_bytes(needed)}",
         fix="choose less, or give the machine more memory",
         is_warning_only=True,
+        is_harm=True,
     )
 
 
@@ -197,6 +198,7 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
             fix="choose more --memory, or less --cache",
             is_warning_only=is_improvement or is_smallest or not limit,  # the host that was read may not be its own
+            is_harm=not is_improvement,
         )
     if wanted.cache_bytes is not None:
         yield Check(

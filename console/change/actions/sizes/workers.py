@@ -9,7 +9,7 @@ from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.capacity import estimate_server_sessions
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.remaining_traffic import is_out_of_service
-from console.cluster.snapshot import Admin, Node, Size, Snapshot, sum_sessions
+from console.cluster.snapshot import Admin, Node, Size, Snapshot
 from console.cluster.text import pluralize
 from console.values.bytesize import format_bytes
 
@@ -44,6 +44,7 @@ def check_memory_for_workers(node: Node, wanted: Size, reserved_bytes: int) -> I
         expected=f"at most {MAX_MEMORY_USAGE:.0%} of the {format_bytes(available)} available",
         fix=f"choose at most --workers {fitting}, or more memory" if fitting else "give it more memory first",
         is_warning_only=True,
+        is_harm=True,
     )
 
 
@@ -64,7 +65,7 @@ def list_worker_notes(snapshot: Snapshot, node: Node, wanted: Size) -> Iterator[
 def warn_of_worker_reload(snapshot: Snapshot, plan: Plan, node: Node, wanted: Size) -> Plan:
     """For a change without a restart. Most programs reload for it, and the console cannot see whether that is graceful.
 
-    It is a warning if the server has requests in flight or they are not counted, and a note if it can get some.
+    So the plan is not safe while the server can get requests.
     """
     server = snapshot.find_app_server(node.name)
     if server is None or not wanted.workers:
@@ -74,10 +75,10 @@ def warn_of_worker_reload(snapshot: Snapshot, plan: Plan, node: Node, wanted: Si
         return plan
     risk = "can fail if the new number of workers needs a reload, as in PHP-FPM without `process_control_timeout`"
     fix = f"run `maint {server.name}` first and `ready {server.name}` afterwards, or set `live = false` for its size"
-    if sum_sessions(entries) == 0:
-        return replace(plan, notes=(*plan.notes, f"Requests in flight {risk}. To avoid that, {fix}."))
     name = f"requests in flight on {server.name}"
-    check = Check(name=name, ok=False, actual=f"they {risk}", expected="none", fix=fix, is_warning_only=True)
+    check = Check(
+        name=name, ok=False, actual=f"they {risk}", expected="none", fix=fix, is_warning_only=True, is_harm=True
+    )
     return replace(plan, checks=(*plan.checks, check))
 
 

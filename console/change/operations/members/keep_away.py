@@ -2,9 +2,15 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from console.change.values.action import Parameter, ParameterValue
 from console.cluster.replication.successors import list_electable_members
 from console.cluster.snapshot import Snapshot
+
+NO = "no"
+YES = "yes"
+MEANWHILE = "meanwhile"
 
 
 def _may_take_over(snapshot: Snapshot, target: str) -> bool:
@@ -20,14 +26,25 @@ def _may_take_over(snapshot: Snapshot, target: str) -> bool:
 KEEP_AWAY_PARAMETER = Parameter(
     name="keep-away",
     value_type=str,
-    default="no",
+    default=YES,
     description="If its priority would make the member Primary again, lower it until `unfreeze`",
-    choices=("no", "yes"),
-    hint="yes: it does not return as Primary",
+    choices=(NO, YES),
+    hint="no: it returns as Primary by itself",
     applies_to=_may_take_over,
-    omit_default_from_plan=True,
+    is_rare=True,
 )
+MEANWHILE_PARAMETER = replace(
+    KEEP_AWAY_PARAMETER,
+    default=MEANWHILE,
+    description=(
+        "If its priority would make the member Primary, lower it. With `meanwhile`, the member gets it back with a "
+        "step-down when it runs again; with `yes`, only by `unfreeze`"
+    ),
+    choices=(NO, MEANWHILE, YES),
+    hint="yes: until unfreeze; no: it calls an election",
+)
+"""For the actions that stop or start a member."""
 
 
-def is_keep_away_requested(parameters: Mapping[str, ParameterValue]) -> bool:
-    return parameters.get(KEEP_AWAY_PARAMETER.name) == "yes"
+def get_keep_away_mode(parameters: Mapping[str, ParameterValue]) -> ParameterValue:
+    return parameters.get(KEEP_AWAY_PARAMETER.name, NO)

@@ -1,7 +1,7 @@
 """The long writes, open transactions and index builds that a step-down would cut off.
 
-They come and go, so they are no part of the steps or of the hash of a plan. The plan warns of them, and the engine
-waits for them before any step-down (engine/primary_drain.py).
+They come and go, so they are no part of the steps or of the hash of a plan. The plan names them, and the engine
+waits for them before any step-down (member_drain.py).
 """
 
 from collections.abc import Iterator, Sequence
@@ -15,12 +15,12 @@ from console.change.values.proof import Proof, ProofResult, is_outdated, make_no
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.open_writes import OpenWrite, WriteKind
 from console.cluster.snapshot.questions import LongWritesQuestion
-from console.cluster.text import join_names
 from console.values.abridged import Abridged
 from console.values.duration import Duration, format_duration, format_short_duration
 from console.values.immutable import Immutable
 
 ASK = "ask"
+"""The same as WAIT."""
 WAIT = "wait"
 CUT_OFF = "cut-off"
 DEFAULT_DEADLINE_S = 60.0
@@ -68,20 +68,18 @@ def _is_primary(snapshot: Snapshot, target: str) -> bool:
 LONG_WRITES_PARAMETER = Parameter(
     name="long-writes",
     value_type=str,
-    default=ASK,
+    default=WAIT,
     description="Before a step-down, wait for long writes, transactions and index builds, or cut them off",
-    default_description="wait only with a terminal",
-    choices=(ASK, WAIT, CUT_OFF),
+    choices=(WAIT, CUT_OFF, ASK),
     hint="cut-off: do not wait for them",
     applies_to=_is_primary,
     is_rare=True,
-    omit_default_from_plan=True,
 )
 DEADLINE_PARAMETER = Parameter(
     name="deadline",
     value_type=Duration,
     default=DEFAULT_DEADLINE_S,
-    description="How long to wait for long writes, with a terminal or with --long-writes wait",
+    description="How long to wait for long writes and reads",
     minimum=1,
     maximum=86400,
     is_rare=True,
@@ -118,8 +116,8 @@ def find_step_down(steps: Sequence[Step]) -> StepDown | None:
     return next((step.op for step in steps if isinstance(step.op, StepDown)), None)
 
 
-def get_wait_mode(plan: Plan) -> str:
-    return str(plan.parameters.get(LONG_WRITES_PARAMETER.name, ASK))
+def waits_for_writes(plan: Plan) -> bool:
+    return plan.parameters.get(LONG_WRITES_PARAMETER.name) != CUT_OFF
 
 
 def get_deadline_s(plan: Plan) -> float:
@@ -127,25 +125,23 @@ def get_deadline_s(plan: Plan) -> float:
 
 
 def warn_of_long_writes(snapshot: Snapshot, plan: Plan) -> Plan:
-    """Add one warning for each kind. Screens and runs wait for the first read, so there is none before it."""
-    step_down = find_step_down(plan.steps)
+    """The plan with what it does to long writes. Screens and runs wait for the first read, so nothing comes before."""
+    step_down = find_step_down(plan.main_steps)
     primary = snapshot.find_member(step_down.address) if step_down else None
     if step_down is None or primary is None:
         return plan
     inspection = snapshot.get_inspection(LongWritesQuestion(step_down.address))
     if inspection.has_failed:
-        check = make_unchecked_client_warning(f"long writes on {primary.name}", inspection.problem)
-        return replace(plan, checks=(*plan.checks, check))
+        check = Check.from_failed_read(f"long writes on {primary.name}", inspection.problem)
+        return replace(plan, checks=(*plan.checks, check)) if waits_for_writes(plan) else plan
     writes = inspection.long_writes.writes if inspection.long_writes else ()
+    if writes and waits_for_writes(plan):
+        return replace(plan, notes=(*plan.notes, describe_wait(plan, _list_writes(writes))))
     checks = (
         make_client_warning(f"{fate.plural} on {primary.name}", f"{_list_writes(group)} {fate.prediction}")
         for fate, group in _group_by_fate(writes)
     )
-    notes = [_describe_wait(plan)] if writes else []
-    with_client = {write.collection for write in writes if write.kind is WriteKind.INDEX_BUILD}
-    if others := set(primary.index_builds or ()) - with_client:
-        notes.append(f"The index build on {join_names(others)} continues after the step-down.")
-    return replace(plan, checks=(*plan.checks, *checks), notes=(*plan.notes, *notes))
+    return replace(plan, checks=(*plan.checks, *checks))
 
 
 def describe_cut_off(writes: Sequence[OpenWrite]) -> str:
@@ -154,22 +150,12 @@ def describe_cut_off(writes: Sequence[OpenWrite]) -> str:
     return f"The step-down cut off {'. It also cut off '.join(parts)}"
 
 
-def make_unchecked_client_warning(name: str, problem: str) -> Check:
-    """Nothing was compared, so nothing is named as expected."""
-    return Check(name=name, ok=False, actual=f"not checked: {problem}", expected="", is_warning_only=True)
-
-
 def make_client_warning(name: str, found: str, fix: str = "") -> Check:
     return Check(name=name, ok=False, actual=found, expected=Abridged("none"), fix=fix, is_warning_only=True)
 
 
-def _describe_wait(plan: Plan) -> str:
-    mode = get_wait_mode(plan)
-    if mode == CUT_OFF:
-        return "The run does not wait for long writes."
-    wait = f"The run waits up to {format_duration(get_deadline_s(plan))} for long writes, and then asks."
-    unattended = "it gives up then" if mode == WAIT else "it waits only with `--long-writes wait`"
-    return Abridged(f"{wait} Without a terminal, {unattended}.", wait)
+def describe_wait(plan: Plan, work: str) -> str:
+    return f"The run first waits up to {format_duration(get_deadline_s(plan))} for {work}."
 
 
 def _group_by_fate(writes: Sequence[OpenWrite]) -> Iterator[tuple[Fate, list[OpenWrite]]]:

@@ -145,6 +145,9 @@ class Freeze(Immutable, Operation, tag="Freeze"):
     def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
         return ((self.address, self.seconds),)
 
+    def make_recheck_proof(self, proof: Proof) -> Proof | None:
+        return proof if self.seconds else None  # a member that may be elected need not stay a secondary
+
 
 def _predict_configuration(snapshot: Snapshot, configs: MemberConfigs) -> Snapshot:
     """Apply a new configuration: new members have caught up, removed ones run on outside the set."""

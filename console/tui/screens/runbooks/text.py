@@ -177,6 +177,7 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
     """The outcome with its duration, what clients got, and what can follow."""
     status = {
         Outcome.DONE: Cell(" ● DONE ", styles.UP),
+        Outcome.INCOMPLETE: Cell(" ▲ INCOMPLETE ", styles.WARNING),
         Outcome.ROLLED_BACK: Cell(" ○ ROLLED BACK ", styles.INACTIVE),
     }.get(progress.result, Cell(" ▲ UNFINISHED ", styles.WARNING))
     duration = format_measured_duration(driver.elapsed_s) + (" since it was resumed" if driver.is_resumed else "")

@@ -40,7 +40,7 @@ def test_the_restart_of_a_failed_server_makes_nothing_worse(health: Health, chec
     plan = make_plan(outage, "restart", "app1")
     assert plan.impact.summary.startswith("nothing gets worse")
     assert (plan.blocking_checks, plan.text_to_type) == ((), None)
-    assert plan.is_confirmed_by(plan.cluster, is_script=True)
+    assert plan.is_confirmed_by(plan.cluster)
     drained = with_pools(simulate_server_in_maint(outage, "app1"), "app1", fault=None)
     assert not make_plan(drained, "restart", "app1").impact.is_worse_than(plan.impact)
 

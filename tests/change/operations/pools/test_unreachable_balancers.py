@@ -26,7 +26,7 @@ from tests.change.runbook.operator import Says, followed
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 
-WEAK_CONFIRMATIONS = (Confirmation("a test", is_script=True), Confirmation("a test", "app2", is_script=True))
+WEAK_CONFIRMATIONS = (Confirmation("a test"), Confirmation("a test", "app2"))
 STOP_COMMAND = "app2: systemctl stop app2"
 
 

@@ -1,4 +1,4 @@
-"""Long writes on the Primary: what the plan says, when the run waits, and what the result names."""
+"""Long writes and reads of a member: what the plan says, when the run waits, and what the result names."""
 
 import asyncio
 from typing import Any
@@ -28,7 +28,8 @@ MIGRATION = OpenWrite(
     application="migration",
 )
 CUT_OFF_TEXT = "The step-down cut off update on shop.users by migration (10.0.0.7:40312, for "
-SCRIPT = Confirmation("a test", "db1", is_script=True)
+CUT_OFF = {"long-writes": "cut-off"}
+SCRIPT = Confirmation("a test", "db1")
 PLANS_WITH_STEP_DOWN = [
     ("step-down", {}),
     ("step-down", {"to": "db3"}),
@@ -40,6 +41,10 @@ PLANS_WITH_STEP_DOWN = [
 
 def list_warnings(plan: Plan) -> dict[str, str]:
     return {check.name: check.actual for check in plan.checks if not check.ok}
+
+
+def find_wait_note(plan: Plan) -> str:
+    return next(note for note in plan.notes if note.startswith("The run first waits up to 1 min for "))
 
 
 async def start_as_script(session: Session, parameters: dict[str, Any] | None = None) -> Run:
@@ -64,12 +69,12 @@ def has_waited(run: Run) -> bool:
         (WriteKind.INDEX_BUILD, "index builds on db1", "would continue"),
     ],
 )
-async def test_the_plan_names_each_kind_with_its_client_and_its_fate(
+async def test_a_plan_that_does_not_wait_names_each_kind_with_its_client_and_its_fate(
     session: Session, world: World, kind: WriteKind, name: str, fate: str
 ) -> None:
-    idle = await read_plan(session, "step-down", "db1")
+    idle = await read_plan(session, "step-down", "db1", **CUT_OFF)
     world.open_writes.append(replace(MIGRATION, kind=kind))
-    plan = await read_plan(session, "step-down", "db1")
+    plan = await read_plan(session, "step-down", "db1", **CUT_OFF)
     assert list(list_warnings(plan)) == [name]
     assert all(text in list_warnings(plan)[name] for text in ("shop.users", "migration", "10.0.0.7:40312", fate))
     assert (plan.hash, plan.text_to_type, plan.blocking_checks) == (idle.hash, None, ())
@@ -77,7 +82,7 @@ async def test_the_plan_names_each_kind_with_its_client_and_its_fate(
 
 async def test_many_writes_are_counted(session: Session, world: World) -> None:
     world.open_writes += [replace(MIGRATION, id=str(number)) for number in range(40)]
-    assert "and 37 more" in list_warnings(await read_plan(session, "step-down", "db1"))["long writes on db1"]
+    assert "and 37 more" in find_wait_note(await read_plan(session, "step-down", "db1"))
 
 
 async def test_a_short_write_causes_no_warning_and_no_wait(session: Session, world: World) -> None:
@@ -94,17 +99,17 @@ async def test_a_short_write_causes_no_warning_and_no_wait(session: Session, wor
 
 async def test_a_batch_is_long_although_each_of_its_statements_is_short(session: Session, world: World) -> None:
     world.open_writes.append(replace(MIGRATION, duration_s=0.01, may_be_batch=True))
-    assert "long writes on db1" in list_warnings(await read_plan(session, "step-down", "db1"))
+    assert "migration" in find_wait_note(await read_plan(session, "step-down", "db1"))
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("action", "parameters"), PLANS_WITH_STEP_DOWN)
-async def test_a_person_waits_before_anything_can_move_the_primary(
+async def test_a_run_waits_before_anything_can_move_the_primary(
     session: Session, world: World, action: str, parameters: dict[str, Any]
 ) -> None:
     world.open_writes.append(MIGRATION)
     run = await start_as_person(session, action, "db1", **parameters)
-    assert "long writes on db1" in list_warnings(run.plan)
+    assert "migration" in find_wait_note(run.plan)
     await reach(run, 1)
     await asyncio.sleep(5)
     assert (world.primary, world.command_log) == ("db1", [])
@@ -153,23 +158,17 @@ async def test_a_successor_that_is_lost_during_the_wait_prevents_the_step_down(s
     assert (world.primary, world.command_log) == ("db1", [])
 
 
-async def test_a_script_goes_on_and_its_result_names_what_was_cut_off(session: Session, world: World) -> None:
+@pytest.mark.parametrize("parameters", [{}, {"long-writes": "ask"}])
+async def test_a_script_waits_too(session: Session, world: World, parameters: dict[str, Any]) -> None:
     world.open_writes.append(MIGRATION)
-    run = await start_as_script(session)
-    assert CUT_OFF_TEXT in await finish(run)
-    assert not has_waited(run)
-
-
-async def test_the_option_makes_a_script_wait(session: Session, world: World) -> None:
-    world.open_writes.append(MIGRATION)
-    run = await start_as_script(session, {"long-writes": "wait"})
+    run = await start_as_script(session, parameters)
     await reach(run, 1)
     world.open_writes.clear()
     assert "cut off" not in await finish(run)
     assert has_waited(run)
 
 
-async def test_the_option_lets_a_person_go_on(session: Session, world: World) -> None:
+async def test_with_the_option_the_result_names_what_was_cut_off(session: Session, world: World) -> None:
     world.open_writes.append(MIGRATION)
     run = await start_as_person(session, "step-down", "db1", **{"long-writes": "cut-off"})
     assert CUT_OFF_TEXT in await finish(run)
@@ -185,7 +184,7 @@ async def test_a_write_that_ends_during_the_preparation_was_not_cut_off(session:
     step_down = session.plugins.replica_set.step_down
     session.plugins.replica_set.step_down = prepare_and_step_down
     world.open_writes.append(MIGRATION)
-    assert "cut off" not in await finish(await start_as_script(session))
+    assert "cut off" not in await finish(await start_as_script(session, CUT_OFF))
 
 
 @pytest.mark.parametrize("has_interrupted", [False, True])
@@ -201,19 +200,19 @@ async def test_a_failed_step_down_names_writes_only_if_it_has_interrupted_them(
     plugin = session.plugins.replica_set
     plugin.step_down = fail
     world.open_writes.append(MIGRATION)
-    assert (CUT_OFF_TEXT in await finish(await start_as_script(session), Outcome.FAILED)) is has_interrupted
+    assert (CUT_OFF_TEXT in await finish(await start_as_script(session, CUT_OFF), Outcome.FAILED)) is has_interrupted
 
 
 async def refuse_to_list(member: str) -> OpenWrites:
     raise Refused("the monitoring user lacks the privilege inprog")
 
 
-async def test_a_missing_privilege_is_a_warning_and_blocks_nothing(session: Session, world: World) -> None:
+async def test_writes_that_cannot_be_listed_need_a_typed_name(session: Session, world: World) -> None:
     session.plugins.replica_set.list_open_writes = refuse_to_list
     run = await start_as_person(session, "step-down", "db1")
     await finish(run)
-    assert list_warnings(run.plan)["long writes on db1"].startswith("not checked: ")
-    assert run.plan.text_to_type is None
+    assert list_warnings(run.plan)["long writes on db1"].startswith("unknown: ")
+    assert run.plan.text_to_type == "db1"
 
 
 async def test_a_failed_read_does_not_end_the_wait(session: Session, world: World) -> None:

@@ -1,0 +1,25 @@
+"""The defaults with which stored runs and runbooks were confirmed, where today's defaults differ.
+
+A run continues with the options that its operator has confirmed, also if a later version has other defaults.
+"""
+
+from collections.abc import Mapping
+
+Options = Mapping[str, str | int | float]
+
+DEFAULTS_VERSION = 1
+"""Stored with each run of a runbook. A run without it has the FORMER_DEFAULTS."""
+UNSTORED_OPTIONS: Options = {
+    "keep-away": "no",
+    "long-reads": "cut-off",
+    "long-writes": "ask",
+    "persist": "no",
+    "sticky": "keep",
+}
+"""The values that a stored plan has if it does not name these options."""
+FORMER_DEFAULTS: Options = {**UNSTORED_OPTIONS, "absence": 120.0, "period": 60, "votes": 1}
+
+
+def omit_unstored_options(options: Options) -> dict[str, str | int | float]:
+    """The options that count for the hash of a plan, which must not change when a stored plan is completed."""
+    return {name: value for name, value in options.items() if UNSTORED_OPTIONS.get(name) != value}
