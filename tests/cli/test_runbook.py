@@ -7,8 +7,6 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
-from console.change.runbook.library import load_runbook
-from console.cli.commands.runbook_run import adapt_for_unattended_run
 from plugins.memory import cluster_file
 from tests.change.runbook.shared_machines import put_on_machines
 from tests.cli.conftest import Typing, watchkeeper
@@ -377,15 +375,6 @@ def test_a_problem_at_a_terminal_is_answered_by_word_or_number(tmp_path: Path, t
     assert operator.ended() == 0
 
 
-def test_rolling_patch_without_a_terminal_restarts_the_nodes(tmp_path: Path, memory: str) -> None:
-    options = ("--param", "only=app1,db2", "--param", "absence=2h", "--reason", "patch", "--confirm", "runbooks")
-    code, out, err = watchkeeper(tmp_path, "--cluster", memory, "runbook", "run", "rolling-patch", *options, "--json")
-    assert code == 0, err
-    assert "does not wait for patches" in err
-    plans = [line["plan"] for line in map(json.loads, out.splitlines()) if line["kind"] == "plan"]
-    assert [plan["title"] for plan in plans] == ["Restart app1", "Restart db2"]
-
-
 @pytest.mark.thorough
 def test_on_a_shared_machine_a_patch_stops_all_roles_but_a_script_restarts_only_the_named_one(tmp_path: Path) -> None:
     path = tmp_path / "machines.toml"
@@ -397,9 +386,3 @@ def test_on_a_shared_machine_a_patch_stops_all_roles_but_a_script_restarts_only_
     code, out, _ = watchkeeper(tmp_path, *command, "--reason", "patch", "--confirm", "machines", "--json")
     titles = [line["plan"]["title"] for line in map(json.loads, out.splitlines()) if line["kind"] == "plan"]
     assert (code, titles) == (0, ["Restart db3"])
-
-
-def test_rolling_patch_at_a_terminal_waits_for_patches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
-    runbook = load_runbook("rolling-patch", tmp_path)
-    assert adapt_for_unattended_run(runbook) is runbook

@@ -1114,6 +1114,34 @@ CASES = {
         [Fault("harmful file", "lb1"), Act("reload", "lb1")],
         "partial: ",
     ),
+    "a server whose failures have just rolled its return back is not returned as safe (seed 731908)": (
+        Site(balancer_count=0, checks_database=True, requests_per_s=0.0, has_flags=True, external_kind="fails open"),
+        [Fault("errors", "app2", after_steps=11), FollowRunbook("rolling-update"), Recover(rolls_back=True)],
+        "run ready app2: DEGRADED, app2 has failed",
+    ),
+    "a new server that an unfinished update has left out is not added as safe (seed 5530146)": (
+        Site(
+            server_count=2,
+            shares_machines=True,
+            shares_service=True,
+            names_members=True,
+            admin_servers=("app1",),
+            preempts=False,
+            requests_per_s=0.0,
+        ),
+        [
+            Interrupt(17),
+            FollowRunbook("update-with-downtime"),
+            Act("reload", "lb2"),
+            Fault("crash", "lb1"),
+            Wait(6),
+            Fault("crash", "db1"),
+            Wait(12),
+            ActCarelessly(),
+            Replace("lb1"),
+        ],
+        "run add-server app9: DEGRADED",
+    ),
 }
 
 

@@ -5,15 +5,12 @@ interruption loses the original priority, and a change by another program ends t
 it has ended.
 """
 
-from datetime import UTC, datetime
-
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.record import format_user_at_host
-from console.change.operations.members.keep_away import MEANWHILE, get_keep_away_mode
+from console.change.operations.members.keep_away import plan_priority_hold
 from console.change.values.plan import Plan
-from console.cluster.snapshot.cluster import PriorityHold
 from console.ports.capabilities import supports
 from console.ports.protocols import PriorityHoldStore, Refused, Unclear
 
@@ -22,26 +19,13 @@ WAY_ON_HINT = "Try again, or give `--keep-away no`"
 
 async def begin_priority_hold(run: Run, cluster: LiveCluster) -> None:
     """Record the priority that the run is about to lower. Raises RunRefused if that fails."""
-    change = next((step.op.configuration_change for step in run.plan.steps if step.keeps_away), None)
-    if change is None:
+    hold = plan_priority_hold(run.plan, cluster.poller.snapshot(), format_user_at_host(), run.confirmation.reason)
+    if hold is None:
         return
-    before, after = next((old, new) for old, new in zip(*change, strict=True) if old != new)
     store = cluster.lease_store
     problem = f"cannot record the priority of {run.plan.target}"
     if not supports(store, PriorityHoldStore):
         raise RunRefused(f"{problem}: the replica set's plugin cannot store it. {WAY_ON_HINT}")
-    earlier = cluster.poller.snapshot().find_priority_hold(before.address)
-    is_brief = get_keep_away_mode(run.plan.parameters) == MEANWHILE
-    hold = PriorityHold(
-        address=before.address,
-        original_priority=earlier.original_priority if earlier else before.priority,
-        lowered_priority=after.priority,
-        owner=format_user_at_host(),
-        reason=run.confirmation.reason,
-        since=datetime.now(UTC),
-        earlier_lowered_priority=before.priority if earlier else None,
-        ends_with_start=is_brief and (earlier is None or earlier.ends_with_start),
-    )
     try:
         await store.write_priority_hold(hold)
     except (Refused, Unclear) as error:

@@ -6,6 +6,8 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.change.actions.balancers.handover import gives_up_address
+from console.change.journal.record import format_user_at_host
+from console.change.operations.members.keep_away import plan_priority_hold
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
@@ -317,6 +319,8 @@ def _predict_action(task: StageTask, target: str, snapshot: Snapshot, planner: P
     if not plan.steps:
         return make_result("so already", plan.title, plan), snapshot
     after = predict_snapshot(_drop_ended_hold(snapshot, plan), plan)
+    if hold := plan_priority_hold(plan, snapshot, format_user_at_host(), plan.title):  # a later start restores it
+        after = replace(after, priority_holds=(hold, *after.priority_holds))
     after = _predict_takeover(after, plan)
     result = replace(
         make_result("ok", f"{plan.title}: {plan.impact.grade}: {plan.impact.summary}", plan),

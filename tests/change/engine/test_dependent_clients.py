@@ -10,8 +10,10 @@ from console.change.values.action import ParameterValue
 from console.cluster.snapshot.member_clients import ConnectedClient, OpenRead
 from console.ports.protocols import Refused
 from console.session import Session
+from console.values.outcome import Outcome
 from plugins.memory import World
 from tests.change.actions.maintenance.planning import make_plan
+from tests.change.engine.runs import finish, start_as_person
 from tests.change.refusals import warned
 
 pytestmark = pytest.mark.virtual_time(step_s=0.1)
@@ -85,18 +87,31 @@ async def test_members_that_have_just_returned_prove_nothing(session: Session, w
     ("action", "parameters"),
     [("stop", {}), ("restart", {}), ("resize", {"cpus": 3}), ("resync", {}), ("remove-member", {})],
 )
-async def test_a_member_that_leaves_ends_its_long_reads(
+async def test_a_member_that_leaves_ends_its_long_reads_only_if_it_is_told_to(
     session: Session, world: World, action: str, parameters: dict[str, ParameterValue]
 ) -> None:
     world.open_reads["db2"] += [EXPORT, replace(EXPORT, collection="shop.quick", duration_s=0.3)]
-    found = warned(await make_plan(session, action, "db2", **parameters))
+    assert "long reads" not in warned(await make_plan(session, action, "db2", **parameters))
+    found = warned(await make_plan(session, action, "db2", **parameters, **{"long-reads": "cut-off"}))
     assert "long reads on db2: a cursor on shop.users (for 15 s) of billing at 10.0.0.7 would be cut off" in found
     assert "shop.quick" not in found
 
 
-async def test_reads_survive_a_step_down(session: Session, world: World) -> None:
-    world.open_reads["db1"].append(EXPORT)
-    assert not warned(await make_plan(session, "step-down", "db1"))
+@pytest.mark.parametrize("has_ended", [False, True])
+@pytest.mark.parametrize(("action", "target"), [("step-down", "db1"), ("restart", "db2"), ("remove-member", "db2")])
+async def test_a_run_waits_for_a_long_read_and_changes_nothing_if_it_gives_up(
+    session: Session, world: World, action: str, target: str, has_ended: bool
+) -> None:
+    world.open_reads[target].append(EXPORT)
+    run = await start_as_person(session, action, target)
+    await anext(event async for event in run.follow() if event.choices)
+    assert world.command_log == []
+    if has_ended:
+        world.open_reads[target].clear()
+        await finish(run)
+    else:
+        run.answer("undo")
+        assert "`--long-reads cut-off`. No changes were made" in await finish(run, Outcome.FAILED)
 
 
 async def test_a_missing_privilege_is_one_warning(session: Session) -> None:
@@ -107,7 +122,7 @@ async def test_a_missing_privilege_is_one_warning(session: Session) -> None:
     plugin.list_clients = plugin.list_open_writes = refuse
     for action, target in (("step-down", "db1"), ("restart", "db2")):
         plan = await make_plan(session, action, target)
-        assert warned(plan).count("not checked: the monitoring user lacks") == 1
+        assert warned(plan).count("the monitoring user lacks") == 1
         assert not plan.blocking_checks
 
 

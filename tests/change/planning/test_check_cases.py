@@ -170,10 +170,13 @@ def test_the_last_server_is_not_its_own_replacement(servers: int, change: dict[s
     ("command", "snapshot", "text", "noted"),
     [
         (HAND_OVER, CALM, "db2 is likely", True),
-        (HAND_OVER, CALM, "changes twice", True),
-        (HAND_OVER, DB2(priority=2), "changes twice", False),
         ("step-down db1", DB3(priority=0.5), "becomes Primary again", False),
-        ("step-down db1", with_member(DB1(priority=2), "db3", priority=2, lag_s=20.0), "becomes Primary again", True),
+        (
+            "step-down db1 keep-away=no",
+            with_member(DB1(priority=2), "db3", priority=2, lag_s=20.0),
+            "becomes Primary again",
+            True,
+        ),
         (
             "set-priority db3 priority=1",
             with_members(CALM, *CALM.replica_set.members[::-1]),

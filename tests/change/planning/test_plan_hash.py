@@ -7,6 +7,8 @@ from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
 from console.change.operations.pools.proofs import HasAdminState
+from console.change.planning.registry import find_action
+from console.change.values.former_defaults import FORMER_DEFAULTS
 from console.change.values.operation import Wait
 from console.values.outcome import Outcome
 from tests.change.memory_session import memory_session
@@ -33,7 +35,8 @@ async def test_a_hash_of_the_release_confirms_its_plan_and_no_other(tmp_path: Pa
     async with memory_session(tmp_path) as (session, _):
         for action, target, parameters, digits in RELEASED_HASHES:
             await session.refresh(target)
-            assert session.make_plan(action, target, parameters).matches_hash(digits), action
+            options = find_action(action).complete_options(parameters, FORMER_DEFAULTS)
+            assert session.make_plan(action, target, options).matches_hash(digits), action
         confirmation = Confirmation("a test", plan_hash=RELEASED_HASHES[0][-1])
         assert await session.start(session.make_plan("drain", "app1"), confirmation).wait() is Outcome.REFUSED
         assert await session.start(session.make_plan("drain", "app2"), confirmation).wait() is Outcome.DONE

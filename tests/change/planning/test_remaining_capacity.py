@@ -83,6 +83,6 @@ async def test_the_plan_says_what_does_not_fit_and_yes_is_not_enough(tmp_path: P
 async def test_fewer_workers_must_hold_the_peak(tmp_path: Path, workers: int, shortage: str) -> None:
     world(str(tmp_path)).supports_live_resize = True
     async with start_command(tmp_path, 4) as session:
-        impact = session.make_plan("resize", "app2", {"workers": workers}).impact
-        assert impact.summary == f"nothing is stopped{shortage}"
-        assert impact.grade is (SafetyGrade.DEGRADED if shortage else SafetyGrade.SAFE)
+        plan = session.make_plan("resize", "app2", {"workers": workers})
+        assert "".join(f"; {risk.text}" for risk in plan.risks) == shortage
+        assert f"nothing is stopped{shortage}" in plan.impact.summary

@@ -198,7 +198,7 @@ def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChang
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
             fix="choose more --memory, or less --cache",
             is_warning_only=is_improvement or is_smallest or not limit,  # the host that was read may not be its own
-            is_harm=not is_improvement,
+            is_harm=not (is_improvement or is_smallest),
         )
     if wanted.cache_bytes is not None:
         yield Check(

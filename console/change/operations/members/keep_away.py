@@ -1,12 +1,15 @@
 """`--keep-away`: a member that has handed over does not return as Primary."""
 
 from collections.abc import Mapping
+from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
 from console.change.values.action import Parameter, ParameterValue
+from console.change.values.plan import Plan
 from console.cluster.replication.successors import list_electable_members
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.cluster import PriorityHold
 
 NO = "no"
 YES = "yes"
@@ -48,3 +51,23 @@ MEANWHILE_PARAMETER = replace(
 
 def get_keep_away_mode(parameters: Mapping[str, ParameterValue]) -> ParameterValue:
     return parameters.get(KEEP_AWAY_PARAMETER.name, NO)
+
+
+def plan_priority_hold(plan: Plan, snapshot: Snapshot, owner: str, reason: str) -> PriorityHold | None:
+    """The record of the priority that the plan lowers; None if it keeps no member away."""
+    change = next((step.op.configuration_change for step in plan.steps if step.keeps_away), None)
+    if change is None:
+        return None
+    before, after = next((old, new) for old, new in zip(*change, strict=True) if old != new)
+    earlier = snapshot.find_priority_hold(before.address)
+    is_brief = get_keep_away_mode(plan.parameters) == MEANWHILE
+    return PriorityHold(
+        address=before.address,
+        original_priority=earlier.original_priority if earlier else before.priority,
+        lowered_priority=after.priority,
+        owner=owner,
+        reason=reason,
+        since=datetime.now(UTC),
+        earlier_lowered_priority=before.priority if earlier else None,
+        ends_with_start=is_brief and (earlier is None or earlier.ends_with_start),
+    )

@@ -165,17 +165,8 @@ def test_a_former_member_of_this_set_continues_from_its_data() -> None:
     assert any("continues from its data" in note for note in made.notes)
 
 
-@pytest.mark.parametrize(
-    ("databases", "words"),
-    [
-        ((), "deletes nothing, because db4 has no databases"),
-        ((("shop", 2**20),), "deletes all databases on db4"),
-        (None, "deletes all databases on db4"),
-    ],
-)
-def test_a_note_warns_of_what_the_initial_sync_deletes(databases: Any, words: str) -> None:
-    [note, _] = plan(with_spare(calm(), databases=databases)).notes
-    assert words in note
+def test_a_note_says_how_long_the_initial_sync_may_take() -> None:
+    [note, _] = plan(with_spare(calm(), databases=())).notes
     assert "The speed is unknown until it runs: 100 MiB/s to 5 MiB/s would take 102 s to 34 min" in note
 
 
@@ -252,12 +243,12 @@ def test_existing_databases_are_named_and_need_the_name_of_the_cluster() -> None
     assert "deletes the data on db4: shop (2 GiB), crm (1 MiB)" in made.impact.summary
 
 
-def test_databases_that_cannot_be_listed_are_a_warning_and_need_no_typed_name() -> None:
+def test_databases_that_cannot_be_listed_are_graded_like_present_ones() -> None:
     made = plan(with_spare(calm(), databases=None, databases_problem="db4 has no shell"), votes=0)
     assert [(check.result, check.actual) for check in made.checks if not check.ok] == [
         ("warning", "not checked: db4 has no shell")
     ]
-    assert made.text_to_type is None
+    assert (made.impact.grade, made.text_to_type) == (SafetyGrade.UNSAFE, made.cluster)
 
 
 @pytest.mark.parametrize(

@@ -23,19 +23,19 @@ async def carried_out(session: Session, action: str, target: str, **parameters: 
     await session.refresh()
 
 
-async def test_a_member_that_has_stepped_down_is_no_candidate_in_any_console(tmp_path: Path) -> None:
+async def test_during_a_given_period_the_old_primary_is_no_candidate_in_any_console(tmp_path: Path) -> None:
     async with (
         memory_session(tmp_path / "one") as (one, _),
         memory_session(tmp_path / "two", name=one.cluster) as (two, _),
     ):
-        await carried_out(one, "step-down", "db1")
+        await carried_out(one, "step-down", "db1", period=60)
         await two.refresh()
         whys = {candidate.member: candidate.rejection_reason for candidate in list_successors(two.snapshot)}
         assert whys["db1"].startswith("election not allowed for ")
         assert "`unfreeze db1`" in whys["db1"]
         primary = two.snapshot.replica_set.primary
         assert primary
-        await carried_out(two, "step-down", primary.name)
+        await carried_out(two, "step-down", primary.name, period=60)
         last = two.snapshot.replica_set.primary
         assert last
         assert last.name not in ("db1", primary.name)
@@ -65,3 +65,17 @@ async def test_a_removed_server_has_no_hold(tmp_path: Path, action: str) -> None
         assert [hold.target for hold in session.snapshot.holds] == ["app2"]
         await carried_out(session, "remove-server", "app2")
         assert session.snapshot.holds == ()
+
+
+async def test_the_old_primary_can_be_elected_as_soon_as_its_successor_is_proved(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await carried_out(session, "step-down", "db1")
+        assert "replSetFreeze" in world.command_log[-1]
+        assert all(candidate.is_eligible for candidate in list_successors(session.snapshot))
+
+
+async def test_a_period_in_which_no_member_could_take_over_is_not_safe(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        await carried_out(session, "set-priority", "db3", priority=0)
+        assert session.make_plan("step-down", "db1").impact.grade == "safe"
+        assert session.make_plan("step-down", "db1", {"period": 60}).impact.grade == "degraded"

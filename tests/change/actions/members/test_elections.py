@@ -6,12 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from console.change.engine.run import Confirmation
 from console.change.planning.planner import find_reversal
 from console.change.planning.registry import find_action
 from console.change.reports.lasting_changes import list_lasting_changes
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import count_elections, dry_run
 from console.change.runbook.selectors import select_nodes
+from console.change.values.events import EventKind
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.cluster import PriorityHold
@@ -22,8 +24,9 @@ from console.values.outcome import Outcome
 from plugins.memory import World
 from plugins.memory.lease import MemoryLease
 from plugins.memory.replica_set import MemoryReplicaSet
-from tests.change.engine.runs import finished, last
+from tests.change.engine.runs import finished, last, reach, read_plan
 from tests.change.engine.test_execution_members import start
+from tests.change.engine.test_member_drain import MIGRATION
 from tests.change.memory_session import memory_session
 from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_member
@@ -58,11 +61,10 @@ async def run_on_db1(session: Session, action: str, **values: str) -> Snapshot:
 
 
 @pytest.mark.parametrize(("action", "values"), [*ACTIONS, ("stop", {})])
-def test_a_plan_counts_the_return_and_gives_advice_that_can_be_followed(action: str, values: dict[str, str]) -> None:
-    default = make_plan(PREFERRED, action, "db1", values)
-    assert "Expected elections: 2." in default.notes
-    assert default.notes[-1].endswith("`--keep-away yes` prevents that.")
-    assert "keep-away" not in default.parameters
+def test_a_plan_counts_the_return_that_it_was_told_to_allow(action: str, values: dict[str, str]) -> None:
+    returning = make_plan(PREFERRED, action, "db1", values | {"keep-away": "no"})
+    assert "Expected elections: 2." in returning.notes
+    assert "db1 becomes Primary again after" in returning.notes[-1]
     assert "Expected elections: 1." in make_plan(PREFERRED, action, "db1", values | KEEP_AWAY).notes
     equal = make_plan(calm(), action, "db1", values | KEEP_AWAY)
     assert "Expected elections: 1." in equal.notes
@@ -120,7 +122,7 @@ async def test_unfreeze_hands_over_only_to_a_member_that_can_take_over(tmp_path:
         await prefer_db1(session, world)
         held = await run_on_db1(session, "step-down", keep_away="yes")
     handover = make_plan(held, "unfreeze", "db1", {})
-    assert [step.op.moves_primary for step in handover.steps] == [False, False, True]
+    assert [step.op.moves_primary for step in handover.steps] == [False, False, True, False]
     assert "Expected elections: 1." in handover.notes
     assert "calls an election" not in " ".join(handover.notes)
     for snapshot in (with_member(held, "db1", lag_s=600.0), with_member(held, world.primary, priority=5.0)):
@@ -197,7 +199,7 @@ async def test_the_rollback_of_a_second_hold_leaves_the_first(tmp_path: Path, mo
         ("rolling-restart", 2, {}, 2),
         ("rolling-restart", 2, KEEP_AWAY, 1),
         ("vertical-resize", 2, {"memory": "8GiB", **KEEP_AWAY}, 1),
-        ("failover-drill", 2, {}, 2),
+        ("failover-drill", 2, {}, 1),
     ],
 )
 async def test_a_dry_run_counts_the_elections(
@@ -210,3 +212,82 @@ async def test_a_dry_run_counts_the_elections(
         stages = dry_run(runbook, runbook.resolve_values(given), session.snapshot, session.plan_on_snapshot)
     assert [stage.message for stage in stages if stage.status == "refused"] == []
     assert count_elections(stages) == count
+
+
+async def test_after_a_plain_step_down_the_primary_stays_moved(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        await run_on_db1(session, "step-down")
+        for action in ("restart", "stop", "start"):
+            await run_on_db1(session, action)
+        await asyncio.sleep(2 * world.takeover_delay_s + 60)
+        assert world.primary != "db1"
+        assert session.snapshot.find_priority_hold("db1").original_priority == PRIORITY
+
+
+@pytest.mark.parametrize(
+    "changes", [[("restart", {})], [("resize", {"memory": "8GiB"})], [("stop", {}), ("start", {})]], ids=str
+)
+async def test_a_member_that_runs_again_gets_its_priority_and_the_primary_by_a_step_down(
+    tmp_path: Path, changes: list[tuple[str, dict[str, str]]]
+) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        config = world.config
+        term = world.term
+        for action, values in changes:
+            snapshot = await run_on_db1(session, action, **values)
+        assert (world.config, snapshot.priority_holds, snapshot.election_freezes) == (config, (), ())
+        assert (world.primary, world.term) == ("db1", term + 2)
+        assert sum("replSetStepDown" in command for command in world.command_log) == 2
+
+
+async def test_the_hand_back_asks_the_member_that_has_really_won(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        run = start(session, "restart", "db1")
+        await reach(run, 3, EventKind.STEP_VERIFIED)
+        winner = "db3" if world.primary == "db2" else "db2"
+        world.primary = winner
+        world.term += 1
+        assert await finished(run) is Outcome.DONE, last(run)
+        assert world.primary == "db1"
+        assert run.plan.steps[-2].proof.old_primary == winner
+
+
+async def test_the_start_after_a_crash_hands_back_too_and_needs_no_further_option(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        await run_on_db1(session, "stop", keep_away="no")
+        plan = await read_plan(session, "start", "db1")
+        assert session.find_required_confirmation(plan).text_to_type is None
+        assert await finished(session.start(plan, Confirmation("a test"))) is Outcome.DONE
+        assert (world.primary, world.config[0].priority) == ("db1", PRIORITY)
+        assert sum("replSetStepDown" in command for command in world.command_log) == 2
+
+
+@pytest.mark.parametrize("obstacle", ["refusal", "long write"])
+async def test_a_restart_stays_done_if_the_primary_cannot_be_handed_back(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, obstacle: str
+) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        await prefer_db1(session, world)
+        run = start(session, "restart", "db1", at_deadline="undo")
+        await reach(run, 3, EventKind.STEP_VERIFIED)
+        if obstacle == "refusal":
+            monkeypatch.setattr(MemoryReplicaSet, "step_down", refuse)
+        else:
+            world.open_writes.append(MIGRATION)
+        assert await finished(run) is Outcome.DONE, last(run)
+        assert "The Primary was not handed back" in last(run)
+        assert last(run).endswith("run `unfreeze db1`")
+        await asyncio.sleep(2 * world.takeover_delay_s)
+        assert (world.primary != "db1", world.stopped_nodes) == (True, set())
+        assert (await session.refresh()).find_priority_hold("db1").original_priority == PRIORITY
+
+
+def test_a_step_down_that_cannot_keep_the_primary_away_is_not_safe() -> None:
+    limited = replace(PREFERRED, replica_set=replace(PREFERRED.replica_set, can_reconfigure=False))
+    plan = make_plan(limited, "step-down", "db1", {})
+    assert (plan.blocking_checks, plan.text_to_type) == ((), "db1")
+    assert "db1 will call an election" in plan.impact.summary

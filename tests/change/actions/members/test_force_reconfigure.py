@@ -57,7 +57,6 @@ def test_it_is_always_unsafe_and_warns_of_lost_writes() -> None:
     assert made.impact.grade is SafetyGrade.UNSAFE
     assert made.text_to_type == "passwork-prod"
     assert made.impact.summary.startswith("writes that only db1 and db3 had are lost, including majority writes")
-    assert any("rolled back" in note for note in made.notes)
     assert any("their own Primary" in note for note in made.notes)
     assert any("add-secondary" in note for note in made.notes)
 

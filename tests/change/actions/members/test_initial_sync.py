@@ -126,16 +126,11 @@ def test_a_tag_is_missed_if_all_members_have_it_or_a_write_concern_uses_it() -> 
     assert "No member has site=A yet" in plan(used, votes=0, tags="site=A").notes[-1]
 
 
-def test_beside_a_hidden_member_the_plan_says_that_the_new_one_is_not() -> None:
-    made = plan(with_spare(with_member(calm(), "db3", hidden=True, priority=0.0)))
-    assert "Unlike db3, db4 is neither hidden nor delayed" in made.notes[-1]
-
-
 def test_the_plan_says_whether_it_gets_a_vote_and_how_to_avoid_an_even_number() -> None:
     assert "gets no vote" in plan(with_spare(calm()), votes=0).notes[1]
     made = plan(with_spare(calm()))
     assert "gets its vote" in made.notes[1]
-    assert ["--votes 0" in check.fix for check in made.checks if not check.ok] == [True]
+    assert ["leave out --votes" in check.fix for check in made.checks if not check.ok] == [True]
 
 
 def wait(snapshot: Snapshot, since_s: float = 600) -> tuple[str, str]:

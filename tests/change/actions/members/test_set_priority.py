@@ -71,9 +71,9 @@ def test_only_a_full_member_with_a_vote_has_a_priority(changes: dict[str, Any], 
 
 
 @pytest.mark.parametrize(("target", "priority", "wins"), [("db3", 2.0, "db3"), ("db1", 0.5, "db2")])
-def test_a_note_warns_of_the_election_that_follows(target: str, priority: float, wins: str) -> None:
-    [note] = plan(calm(), target, priority).notes
-    assert note.startswith(f"{wins} will then have a higher priority than the Primary, db1")
+def test_a_step_down_replaces_the_election_that_would_follow(target: str, priority: float, wins: str) -> None:
+    [proof] = [step.proof for step in plan(calm(), target, priority).steps if step.op.moves_primary]
+    assert (proof.old_primary, proof.successor) == ("db1", wins)
 
 
 def test_a_lagging_member_takes_over_later() -> None:

@@ -5,9 +5,8 @@ from typing import Any
 
 import pytest
 
-from console.change.actions.members.step_down import PARAMETERS
 from console.change.operations.members.election_proofs import HasNewPrimary, PrimaryCanStepDown
-from console.change.operations.members.operations import StepDown
+from console.change.operations.members.operations import Freeze, StepDown
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.impact import SafetyGrade
@@ -17,9 +16,9 @@ from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members
 
 
-def plan(snapshot: Snapshot, target: str = "") -> Plan:
+def plan(snapshot: Snapshot, target: str = "", **parameters: str) -> Plan:
     action = find_action("step-down")
-    return make_graded_plan(action, snapshot, target, action.parse_parameters({}))
+    return make_graded_plan(action, snapshot, target, action.parse_parameters(parameters))
 
 
 def refusal(made: Plan) -> str:
@@ -34,8 +33,9 @@ def both(snapshot: Snapshot, **changes: Any) -> Snapshot:
 def test_the_primary_is_the_default_target() -> None:
     made = plan(calm())
     assert made.target == "db1"
-    [step] = made.steps
+    [step, period_end] = made.steps
     db1, db2, db3 = (m.address for m in calm().replica_set.members)
+    assert period_end.op == Freeze(db1, 0)
     assert step.op == StepDown(
         address=db1,
         step_down_period_s=60,
@@ -185,7 +185,7 @@ def test_without_access_control_no_user_is_expected() -> None:
 
 
 def test_a_note_warns_that_a_preferred_primary_returns() -> None:
-    made = plan(with_member(calm(), "db1", priority=2.0))
+    made = plan(with_member(calm(), "db1", priority=2.0), **{"keep-away": "no"})
     assert any("becomes Primary again" in note and "after 60 s" in note for note in made.notes)
     assert not any("becomes Primary again" in note for note in plan(calm()).notes)
 
@@ -215,10 +215,6 @@ def test_a_member_that_was_removed_from_the_set_need_not_see_the_new_primary() -
 
 def test_the_old_primary_waits_longer_than_its_secondaries_may_take() -> None:
     """MongoDB refuses anything else, and a restart of the Primary uses the same limits."""
-    period, catch_up = (parameter for parameter in PARAMETERS if parameter.name in ("period", "catch-up"))
-    assert period.minimum is not None
-    assert catch_up.maximum is not None
-    assert period.minimum > catch_up.maximum
     for name, value in {"period": "29s", "catch-up": "30s"}.items():
         with pytest.raises(PlanError, match=name):
-            find_action("step-down").parse_parameters({name: value})
+            plan(calm(), **{name: value})

@@ -69,9 +69,11 @@ def test_a_candidate_is_shown_with_its_values_and_their_limits() -> None:
     ("db3", "returns"),
     [({"priority": 1.0}, True), ({"priority": 2.0}, False), ({"priority": 2.0, "lag_s": 31.0}, True)],
 )
-def test_the_primary_returns_only_if_no_possible_successor_has_its_priority(db3: dict[str, Any], returns: bool) -> None:
+def test_the_primary_is_kept_away_only_if_no_possible_successor_has_its_priority(
+    db3: dict[str, Any], returns: bool
+) -> None:
     snapshot = with_member(with_member(CALM, "db1", priority=2.0), "db3", **db3)
-    assert any("becomes Primary again" in note for note in make_plan(snapshot, STEP_DOWN).notes) is returns
+    assert make_plan(snapshot, STEP_DOWN).steps[0].keeps_away is returns
 
 
 @pytest.mark.parametrize(("options", "reversal"), [("", None), (" to=db3", "step-down db3 --to db1")])

@@ -28,7 +28,7 @@ def plan(snapshot: Snapshot, to: str = "db3", **parameters: Any) -> Plan:
 def test_its_priority_is_raised_only_during_the_handover() -> None:
     made = plan(calm())
     assert not made.blocking_checks
-    raised, handed, back = made.steps
+    raised, handed, _, back = made.steps
     assert isinstance(raised.op, Reconfigure)
     assert [line.priority for line in raised.op.after] == [1.0, 1.0, 2.0]
     assert isinstance(handed.op, StepDown)
@@ -48,7 +48,7 @@ def test_the_others_replicate_from_the_chosen_member_before_it_takes_over() -> N
 
 def test_a_member_with_the_highest_priority_needs_no_change() -> None:
     made = plan(with_member(calm(), "db3", priority=2.0))
-    [handed] = made.steps
+    [handed, _] = made.steps
     assert handed.proof == HasNewPrimary(old_primary="db1", term=7, successor="db3")
 
 
@@ -113,7 +113,7 @@ def test_an_unknown_successor_is_refused_with_the_closest_name() -> None:
 
 
 def test_without_a_choice_it_is_the_plain_step_down() -> None:
-    [step] = plan(calm(), "").steps
+    [step, _] = plan(calm(), "").steps
     assert step.proof == HasNewPrimary(old_primary="db1", term=7)
 
 

@@ -7,10 +7,12 @@ from msgspec.structs import replace
 
 from console.change.actions.nodes.installation_checks import (
     NO_SSH_ACCESS_REASON,
+    UNCOMPARED_KEY_FIX,
     add_installation_checks,
     check_same_files,
 )
 from console.change.values.plan import Plan, PlannedHold
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.installations import (
     join_server_names,
     list_differences,
@@ -50,11 +52,11 @@ def check(
 
 
 def list_results(plan: Plan) -> list[str]:
-    return [f"{check.result}: {check.actual}" for check in plan.checks]
+    return [f"{check.result}: {check.actual}" for check in plan.checks if check.fix != UNCOMPARED_KEY_FIX]
 
 
 def list_unchecked_reasons(plan: Plan) -> list[str]:
-    return [note.split("NOT checked: ")[1].split(". With")[0] for note in plan.notes if "encryption key" in note]
+    return [check.actual.removeprefix("not compared: ") for check in plan.checks if check.fix == UNCOMPARED_KEY_FIX]
 
 
 @pytest.mark.parametrize(
@@ -64,15 +66,15 @@ def list_unchecked_reasons(plan: Plan) -> list[str]:
         ((OTHER_KEY,), (KEY,), ["failed: differs from that of app1"], []),
         ((OTHER_FILE,), (FILE,), ["warning: differs from that of app1"], []),
         ((replace(VERSION, value="7.2"),), (VERSION,), ["warning: is 7.2, but 7.1 on app1"], []),
-        ((UNREAD_KEY,), (KEY,), ["warning: not checked: denied"], ["denied"]),
-        ((UNREAD_KEY,), (UNREAD_KEY,), ["warning: not checked: denied"], ["denied"]),
+        ((UNREAD_KEY,), (KEY,), [], ["denied"]),
+        ((UNREAD_KEY,), (UNREAD_KEY,), [], ["denied"]),
         ((UNREAD_FILE,), (FILE,), ["warning: not checked: denied"], []),
-        ((MISSING_KEY,), (KEY,), ["warning: not checked: missing"], ["missing"]),
-        ((MISSING_KEY,), (MISSING_KEY, FILE), [], ["no server has key (correct `directory` in [application])"]),
+        ((MISSING_KEY,), (KEY,), [], ["missing"]),
+        ((MISSING_KEY,), (MISSING_KEY, FILE), [], ["no server has key"]),
         (
             (KEY,),
             (UNREAD_KEY, FILE),
-            ["warning: not checked: not read on another server in service"],
+            [],
             ["it was not read on any other server"],
         ),
     ],
@@ -82,6 +84,7 @@ def test_a_server_is_compared_before_it_gets_traffic(
 ) -> None:
     plan = check(install(DRAINED, app1=other, app2=own))
     assert (list_results(plan), list_unchecked_reasons(plan)) == (results, reasons)
+    assert [risk.kind for risk in plan.risks] == [RiskKind.DATA_LOSS for _ in reasons]
 
 
 def test_the_difference_of_another_server_is_not_that_of_the_target() -> None:
@@ -103,13 +106,24 @@ def test_an_unread_server_is_a_warning(target: str, reason: str, item: ComparedI
 
 
 @pytest.mark.parametrize("effect", [Effect.ADD, Effect.READY])
-@pytest.mark.parametrize("has_key", [True, False])
-def test_without_readers_a_server_gets_traffic_with_a_note(effect: Effect, has_key: bool) -> None:
-    health = SimpleNamespace(get_application_defaults=dict) if has_key else SimpleNamespace()
-    plan = check(DRAINED, plugins=replace(PLUGINS, installation_readers={}, health=health), effect=effect)
+def test_without_readers_a_server_gets_traffic_with_a_note(effect: Effect) -> None:
+    plan = check(DRAINED, plugins=replace(PLUGINS, installation_readers={}), effect=effect)
     [note] = plan.notes
     assert plan.checks == ()
-    assert (NO_SSH_ACCESS_REASON if has_key else "add [application]") in note
+    assert "add [application]" in note
+
+
+@pytest.mark.parametrize(("effect", "result"), [(Effect.ADD, "failed"), (Effect.READY, "warning")])
+def test_a_key_that_cannot_be_read_counts_as_a_wrong_one(effect: Effect, result: str) -> None:
+    plan = check(DRAINED, plugins=replace(PLUGINS, installation_readers={}, has_key_files=True), effect=effect)
+    assert [check.result for check in plan.checks] == [result]
+    assert list_unchecked_reasons(plan) == [NO_SSH_ACCESS_REASON]
+    assert plan.blocking_checks or plan.risks[0].kind is RiskKind.DATA_LOSS
+
+
+def test_the_return_of_an_older_version_is_not_safe() -> None:
+    [risk] = check(install(DRAINED, app1=(VERSION,), app2=(replace(VERSION, value="7.0"),))).risks
+    assert risk.text.startswith("app2 has the older version 7.0")
 
 
 @pytest.mark.parametrize(

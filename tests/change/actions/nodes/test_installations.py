@@ -2,7 +2,6 @@
 
 import hashlib
 from pathlib import Path
-from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -73,17 +72,19 @@ async def test_a_resumed_run_compares_the_key_again(tmp_path: Path, table: str) 
         assert Admin.READY not in world.get_admin_states("app4")
 
 
-async def test_other_differences_unread_files_and_the_only_task_server_warn(tmp_path: Path, table: str) -> None:
+async def test_an_unread_key_refuses_and_other_differences_and_the_only_task_server_warn(
+    tmp_path: Path, table: str
+) -> None:
     (tmp_path / "app4/key").unlink()
     (tmp_path / "app4/config").write_text("A=2")
     (tmp_path / "app4/version").write_text("7.2.0")
     (tmp_path / "app2/tasks/task-1.log").touch()
     async with memory_session(tmp_path / "state", more=table) as (session, _):
         plan = session.make_plan("add-server", "app4")
-        assert not plan.blocking_checks
-        assert plan.notes[0].startswith("The encryption key of app4 was NOT checked: no such file.")
-        assert "NOT checked" not in " ".join(session.make_plan("ready", "app2").notes)
-        for text in ("not checked: no such file", "config of app4: differs", "is 7.2.0, but 7.1.4"):
+        [refusal] = plan.blocking_checks
+        assert (refusal.name, refusal.actual) == ("encryption key of app4", "not compared: no such file")
+        assert "encryption key" not in warned(session.make_plan("ready", "app2"))
+        for text in ("config of app4: differs", "is 7.2.0, but 7.1.4"):
             assert text in warned(plan)
         assert [finding.code for finding in session.snapshot.findings].count("server-files-differ") == 2
         assert "server-files-not-checked" in [finding.code for finding in check_requirements(session.snapshot)]
@@ -120,13 +121,6 @@ async def test_a_wrong_setting_names_its_table(tmp_path: Path, setting: str) -> 
     with pytest.raises(ClusterFileError, match=r"\$\.application"):
         async with memory_session(tmp_path, more=f"[application]\n{setting}"):
             pass
-
-
-async def test_without_ssh_the_plan_says_that_the_key_was_not_checked(tmp_path: Path) -> None:
-    async with memory_session(tmp_path) as (session, _):
-        health = SimpleNamespace(get_application_defaults=lambda: {"key_files": ["key"]})
-        session.plugins = msgspec.structs.replace(session.plugins, health=health)
-        assert "NOT checked: the cluster file gives no SSH" in session.make_plan("add-server", "app4").notes[0]
 
 
 async def test_an_edited_cluster_file_ends_the_comparisons_that_it_no_longer_has(tmp_path: Path, table: str) -> None:

@@ -115,11 +115,11 @@ async def test_the_open_plan_notices_a_preparation_that_took_long(session: Sessi
     assert shown.stale_reason == ""
 
 
-async def test_only_the_form_proposes_no_vote_for_a_fourth_member(session: Session) -> None:
+async def test_a_new_member_keeps_the_number_of_votes_odd(session: Session) -> None:
     snapshot = session.snapshot
     assert ACTION.propose_values(snapshot, "db4") == {"votes": 0}
-    assert session.make_plan("add-secondary", "db4").parameters["votes"] == 1
-    assert ACTION.propose_values(simulate_member_added(snapshot, "db4", 1), "db5") == {}
+    assert session.make_plan("add-secondary", "db4").parameters["votes"] == 0
+    assert ACTION.propose_values(simulate_member_added(snapshot, "db4", 1), "db5") == {"votes": 1}
 
 
 async def test_each_load_balancer_gets_the_address_that_it_resolves(session: Session) -> None:

@@ -121,7 +121,8 @@ async def test_an_interrupted_run_continues_without_it(
         commands = "\n".join(step.command for step in session.load_interrupted_plan(run.id).steps)
         assert "lb1: " in commands
         assert "lb2: " not in commands
-        assert "Type app2" in await finish(getattr(session, verb)(run.id, UNTYPED), Outcome.REFUSED)
+        if verb == "resume":  # the rollback takes nothing away
+            assert "Type app2" in await finish(session.resume(run.id, UNTYPED), Outcome.REFUSED)
         await finish(getattr(session, verb)(run.id, TYPED))
         assert world.balancers["lb1"].admin_states["app", "app2"] is admin
 

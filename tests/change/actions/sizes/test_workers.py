@@ -77,22 +77,22 @@ def test_unknown_workers_and_uncounted_sessions_are_named() -> None:
 
 
 @pytest.mark.parametrize(
-    ("changes", "is_live", "wanted", "warnings", "notes"),
+    ("changes", "is_live", "wanted", "warnings"),
     [
-        ({"sessions": 2}, True, {"workers": 8}, 1, 0),
-        ({"sessions": None}, True, {"workers": 8}, 1, 0),
-        ({"sessions": 2, "admin": Admin.MAINT}, True, {"workers": 8}, 1, 0),
-        ({"sessions": 0}, True, {"workers": 8}, 0, 1),
-        ({"sessions": 0, "admin": Admin.MAINT}, True, {"workers": 8}, 0, 0),
-        ({"sessions": 2}, False, {"workers": 8}, 0, 0),
-        ({"sessions": 2}, True, {"cpus": 8}, 0, 0),
+        ({"sessions": 2}, True, {"workers": 8}, 1),
+        ({"sessions": None}, True, {"workers": 8}, 1),
+        ({"sessions": 2, "admin": Admin.MAINT}, True, {"workers": 8}, 1),
+        ({"sessions": 0}, True, {"workers": 8}, 1),
+        ({"sessions": 0, "admin": Admin.MAINT}, True, {"workers": 8}, 0),
+        ({"sessions": 2}, False, {"workers": 8}, 0),
+        ({"sessions": 2}, True, {"cpus": 8}, 0),
     ],
 )
 def test_a_live_change_of_workers_names_the_requests_in_flight(
-    changes: dict[str, Any], is_live: bool, wanted: dict[str, int], warnings: int, notes: int
+    changes: dict[str, Any], is_live: bool, wanted: dict[str, int], warnings: int
 ) -> None:
     snapshot = with_pools(calm(), "app2", **changes)
     nodes = (replace(SERVER, can_resize_live=is_live) if node.name == "app2" else node for node in snapshot.nodes)
     plan = make_graded_plan(ACTION, replace(snapshot, nodes=tuple(nodes)), "app2", ACTION.parse_parameters(wanted))
     assert [check.result for check in plan.checks if "`maint app2` first" in check.fix] == ["warning"] * warnings
-    assert sum("`maint app2` first" in note for note in plan.notes) == notes
+    assert plan.impact.grade != "safe" or not warnings

@@ -172,7 +172,7 @@ async def test_a_path_that_breaks_after_the_plan_refuses_every_way_to_its_operat
     assert await run.wait() is Outcome.REFUSED
     assert "app3 cannot connect" in run.events[-1].message
     judged = judge_operations(plan, plan.steps, session.snapshot, session.plan_on_snapshot, is_rollback=True)
-    assert "app3 cannot connect" in refusal(judged.plan)
+    assert "app3 cannot connect" in refusal(judged)
 
 
 async def test_the_option_is_advised_only_where_it_is_missing_or_unknown(servers: Servers) -> None:
