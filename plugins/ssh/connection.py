@@ -196,6 +196,7 @@ class HostConnection:
         target: Target | None = None
         try:
             target = await resolve_target(self.spec, self._settings)
+            client.revocation_lists = target.known_keys.revocation_lists
             jump = await self._get_host(target.proxy_jump).get_connection() if target.proxy_jump else None
             tunnel = jump or target.proxy_command
             permit = self._proxy_logins if target.proxy_command else nullcontext()

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from console.api import Immutable, Reason, read_limited
 
+from .known_hosts import is_revoked
 from .library import asyncssh
 
 MAX_KEY_FILE_BYTES = 64 * 1024
@@ -168,10 +169,11 @@ def shorten_path(path: Path) -> str:
 
 
 class Client(asyncssh.SSHClient):
-    """Offers each key once, and rejects host keys that are not in known_hosts."""
+    """Offers each key once, and rejects host keys that are revoked or not in known_hosts."""
 
     def __init__(self) -> None:
         self.offered_keys = OfferedKeys()
+        self.revocation_lists: Sequence[Path] = ()
         self.rejected_key: asyncssh.SSHKey | None = None
         """The unknown key that the host presented."""
         self.connection: asyncssh.SSHClientConnection | None = None
@@ -185,8 +187,19 @@ class Client(asyncssh.SSHClient):
         self._batches = iter([list(keys.key_pairs), repeated])
 
     def connection_made(self, conn: asyncssh.SSHClientConnection) -> None:
-        """Keep the connection, which has the host key."""
+        """Keep the connection, which has the host key, and check that key against the binary revocation lists.
+
+        asyncssh cannot read these lists, and has no callback that gets the certificate of a host.
+        """
         self.connection = conn
+        validate = conn.validate_server_host_key
+
+        def validate_unless_revoked(key_data: bytes, sig: bytes) -> asyncssh.SSHKey:
+            if any(is_revoked(key_data, path) for path in self.revocation_lists):
+                raise asyncssh.HostKeyNotVerifiable("Host key is revoked")
+            return validate(key_data, sig)
+
+        conn.validate_server_host_key = validate_unless_revoked  # type: ignore[method-assign]
 
     def validate_host_public_key(self, host: str, addr: str, port: int, key: asyncssh.SSHKey) -> bool:
         """Called only for a key that is not in known_hosts."""

@@ -4,10 +4,12 @@ import hmac
 import logging
 import re
 import subprocess
-from base64 import b64decode
+from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator, Sequence
 from io import BytesIO, TextIOWrapper
 from pathlib import Path
+
+from msgspec.structs import replace
 
 from console.api import Immutable, copy_safe_environment, read_limited
 
@@ -35,6 +37,8 @@ class KnownKeys(Immutable, kw_only=True):
     authorities: tuple[asyncssh.SSHKey, ...] = ()
     """The keys that sign host certificates."""
     revoked: tuple[asyncssh.SSHKey, ...] = ()
+    revocation_lists: tuple[Path, ...] = ()
+    """Binary files of RevokedHostKeys. They can also revoke a certificate by its serial number or its ID."""
     node_name: str = ""
     """The name that `ssh` would use, if the connection goes to the node's address instead."""
 
@@ -136,31 +140,42 @@ def _matches_pattern(pattern: str, name: str) -> bool:
     return re.fullmatch(re.escape(pattern).replace(r"\*", ".*").replace(r"\?", "."), name) is not None
 
 
-def read_revoked_keys(paths: Iterable[Path], trusted: Sequence[asyncssh.SSHKey]) -> list[asyncssh.SSHKey]:
-    """All keys of a text list, or those of the trusted keys that are in a binary list.
+def add_revoked_keys(known: KnownKeys, paths: Iterable[Path]) -> KnownKeys:
+    """The known keys with the files of RevokedHostKeys.
 
     Raises ValueError for an unreadable list, in which case OpenSSH trusts no host.
     """
-    keys = list[asyncssh.SSHKey]()
+    keys = list(known.revoked)
+    binary_lists = list[Path]()
     for path in paths:
         try:
             content = read_limited(path, MAX_FILE_BYTES)
             if content.startswith(REVOCATION_LIST_MAGIC_BYTES):
-                keys += [key for key in trusted if _is_revoked(path, key)]
+                _check_revocation_list(path)
+                binary_lists.append(path)
             else:
                 lines = (line.strip() for line in TextIOWrapper(BytesIO(content), "utf-8", "replace"))
                 keys += [asyncssh.import_public_key(line) for line in lines if line and not line.startswith("#")]
         except (OSError, ValueError, subprocess.SubprocessError) as problem:
             raise ValueError(f"cannot read RevokedHostKeys {path}, so no host key is trusted: {problem}") from None
-    return keys
+    return replace(known, revoked=tuple(keys), revocation_lists=tuple(binary_lists))
 
 
-def _is_revoked(path: Path, key: asyncssh.SSHKey) -> bool:
-    argv = ["ssh-keygen", "-Q", "-f", str(path), "/dev/stdin"]
-    result = _run(argv, key.export_public_key(), check=False)
-    if result.returncode not in (0, 1):
+def _check_revocation_list(path: Path) -> None:
+    result = _run(["ssh-keygen", "-Q", "-f", str(path)], b"", check=False)
+    if result.returncode:
         raise ValueError(result.stderr.decode("utf-8", "replace").strip())
-    return result.returncode == 1
+
+
+def is_revoked(key_data: bytes, revocation_list: Path) -> bool:
+    """Whether a binary list revokes a key or a certificate as a host has sent it; True if that cannot be decided."""
+    kind_length = int.from_bytes(key_data[:4])  # RFC 4253, 6.6: the data begins with the length of its kind
+    line = b"%s %s\n" % (key_data[4 : 4 + kind_length], b64encode(key_data))
+    try:
+        result = _run(["ssh-keygen", "-Q", "-f", str(revocation_list), "/dev/stdin"], line, check=True)
+    except OSError, subprocess.SubprocessError:
+        return True
+    return not result.stdout.endswith(b": ok\n")
 
 
 def _run(argv: Sequence[str], stdin: bytes, *, check: bool) -> subprocess.CompletedProcess[bytes]:

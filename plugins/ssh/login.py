@@ -5,12 +5,11 @@ runs no local command, and accepts no unknown host key.
 """
 
 import shlex
-import shutil
 from math import ceil
 
 from console.api import ShellError
 
-from .openssh import make_config_option
+from .openssh import find_client, make_config_option
 from .target import ConnectionSettings, Target, resolve_target
 
 RESTRICTIONS = {"EscapeChar": "none", "PermitLocalCommand": "no", "StrictHostKeyChecking": "yes"}
@@ -18,10 +17,8 @@ RESTRICTIONS = {"EscapeChar": "none", "PermitLocalCommand": "no", "StrictHostKey
 
 async def make_login_argv(spec: str, settings: ConnectionSettings) -> list[str]:
     """Raises ShellError."""
-    program = shutil.which("ssh")
-    if program is None:
-        raise ShellError("the program ssh is not installed on this machine; install the OpenSSH client")
     try:
+        program = find_client()
         target = await resolve_target(spec, settings)
         return [program, *await _list_arguments(program, target, settings), "-t", "--", target.name]
     except (OSError, ValueError) as error:

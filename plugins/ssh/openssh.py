@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import shutil
 import signal
 from asyncio.subprocess import DEVNULL, PIPE
 from contextlib import suppress
@@ -17,14 +18,25 @@ IGNORED_WARNING = "Pseudo-terminal will not be allocated"
 DEFAULT_CONFIG_PATH = Path(".ssh/config")
 
 
+def find_client() -> str:
+    """The path of `ssh`. Raises ValueError if it is not installed."""
+    program = shutil.which("ssh")
+    if program is None:
+        raise ValueError(
+            "the program ssh is not installed on this machine; install the package openssh-client "
+            "(on RHEL: openssh-clients)"
+        )
+    return program
+
+
 async def read_config(
-    program: str, host: str, config: Path, *, user: str = "", port: int | None = None, address: str = ""
+    host: str, config: Path, *, user: str = "", port: int | None = None, address: str = ""
 ) -> Configuration:
     """The configuration of a host; `address` is its HostName if the file has none.
 
     Raises ValueError with the error of ssh.
     """
-    argv = [program, "-G", *make_config_option(config)]
+    argv = [find_client(), "-G", *make_config_option(config)]
     argv += ["-l", user] if user else []
     argv += ["-p", str(port)] if port else []
     argv += ["-o", f"HostName={address.replace('%', '%%')}"] if address else []

@@ -2,19 +2,16 @@
 
 import asyncio
 import shlex
-import shutil
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from msgspec.structs import replace
-
 from console.api import Immutable, ShellError, expand_home, parse_digits
 
-from . import builtin_config, known_hosts, openssh
+from . import known_hosts, openssh
 from .configuration import INVALID_HOST_PATTERN, INVALID_USER_PATTERN, Configuration
 from .keys import KeySources
-from .known_hosts import KnownKeys, read_revoked_keys
+from .known_hosts import KnownKeys
 from .options import find_agent_socket, make_connect_options
 from .proxy import ProxyCommand
 
@@ -134,13 +131,11 @@ def _read_known_keys(config: Configuration, files: tuple[Path, ...], node_name: 
     known = known_hosts.read_known_keys(files, config.host, config.port, config.get("hostkeyalias"), command)
     if node_name:
         known = known.with_node_keys(node_name, known_hosts.read_known_keys(files, node_name, config.port, "", command))
-    paths = config.get_paths("revokedhostkeys")
-    revoked = read_revoked_keys(paths, (*known.asyncssh_known_hosts[0], *known.authorities)) if paths else ()
-    return replace(known, revoked=(*known.revoked, *revoked))
+    return known_hosts.add_revoked_keys(known, config.get_paths("revokedhostkeys"))
 
 
 async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configuration:
-    """Read with the OpenSSH client if installed: no other reader is fully compatible."""
+    """Only the OpenSSH client reads it: another reader would ignore settings such as RevokedHostKeys."""
     host = hop.host
     port = hop.port
     user = hop.user or settings.username
@@ -152,15 +147,10 @@ async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configura
     ):
         if pattern.search(name):
             raise ShellError(f"{name!r} is not a valid {kind} name; correct it in the cluster file")
-    program = shutil.which("ssh")
-    if program is None:
-        return await asyncio.to_thread(
-            builtin_config.read_config, host, settings.config_path, user=user, port=port, address=address
-        )
-    config = await openssh.read_config(program, host, settings.config_path, user=user, port=port)
+    config = await openssh.read_config(host, settings.config_path, user=user, port=port)
     if address and config.host.lower() == host.lower():
         # A node name without an alias in the configuration: use its address, also for `Match host` and %h.
-        config = await openssh.read_config(program, host, settings.config_path, user=user, port=port, address=address)
+        config = await openssh.read_config(host, settings.config_path, user=user, port=port, address=address)
     return config
 
 

@@ -20,7 +20,7 @@ from console.ports.secrets import resolve_secret
 from console.tui.keymap import Keymap
 from console.tui.themes import ThemeLibrary
 from plugins._shared.host.local import LocalShell
-from plugins.ssh import builtin_config, known_hosts
+from plugins.ssh import known_hosts
 from plugins.ssh.keys import KeySources
 
 SPARE_BYTES = 64 * 2**20
@@ -95,7 +95,6 @@ def main(folder: Path) -> None:
         "theme": lambda: ThemeLibrary.from_folders([huge(folder / "themes" / "mine.toml").parent]).errors[0],
         "secret": lambda: resolve_secret({"file": str(file)}),
         "SSH key": lambda: asyncio.run(key(file)),
-        "SSH configuration": lambda: builtin_config.read_config("lb1", file),
         "known_hosts": lambda: known_hosts.read_known_keys([file], "lb1", 22, ""),
         "configuration of a load balancer": lambda: asyncio.run(LocalFiles().read(str(file))),
         "output of a command": lambda: asyncio.run(shell.run(["head", "-c", "100M", "/dev/zero"])).stdout.strip("\0"),

@@ -35,8 +35,8 @@ from plugins.mongodb.lease_documents import parse_approval, parse_freeze, parse_
 from plugins.mongodb.log import parse_log_line
 from plugins.nginx.discovery import ConfigReader as WrittenNginx
 from plugins.nginx.upstreams import ParseError as NginxError
-from plugins.ssh import builtin_config, known_hosts
-from plugins.ssh.known_hosts import read_revoked_keys
+from plugins.ssh import known_hosts
+from plugins.ssh.known_hosts import KnownKeys, add_revoked_keys
 from tests.contract.fake_vendors.dataplane import DataPlane
 from tests.contract.fake_vendors.nginx_plus import NginxPlus
 from tests.contract.fake_vendors.proxmox import Proxmox
@@ -182,18 +182,11 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="revoked host keys",
         inputs=texts([samples.KEY]),
-        parse=in_file(lambda path: read_revoked_keys([path], [])),
+        parse=in_file(lambda path: add_revoked_keys(KnownKeys(host_name="lb1"), [path]).revoked),
         refuses=(ValueError,),
         slow=True,
     ),
     Parser(name="SSH keys", inputs=texts([samples.PRIVATE_KEY, samples.KEY]), parse=in_file(ssh_keys), slow=True),
-    Parser(
-        name="SSH configuration",
-        inputs=texts([samples.SSH_CONFIG]),
-        parse=in_file(lambda path: builtin_config.read_config("lb1", path)),
-        refuses=(OSError, ValueError),
-        slow=True,
-    ),
     Parser(
         name="ssh -G",
         inputs=texts([samples.SSH_G]),

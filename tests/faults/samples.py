@@ -112,20 +112,6 @@ lb1,10.0.0.1 {KEY}
 @cert-authority *.example {KEY}
 @revoked !lb2,lb* {KEY}
 """
-SSH_CONFIG = """\
-Host lb1 lb2
-    HostName 10.0.0.1
-    Port 2222
-    User ops
-    ProxyJump jump@bastion:22
-    ConnectTimeout 1m30s
-    IdentityFile "~/.ssh/id a"   # with a space
-Match host db*
-    IdentitiesOnly=yes
-    UserKnownHostsFile ~/.ssh/known_hosts
-Host *
-    ServerAliveInterval 5
-"""
 SSH_G = """\
 host lb1
 hostname 10.0.0.1

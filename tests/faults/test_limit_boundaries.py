@@ -15,8 +15,8 @@ from console.ports.secrets import resolve_secret
 from console.toml.textfile import TextError, parse_toml
 from console.tui.keymap import Keymap
 from console.tui.themes import read_theme
-from plugins.ssh import builtin_config, known_hosts
-from plugins.ssh.known_hosts import read_revoked_keys
+from plugins.ssh import known_hosts
+from plugins.ssh.known_hosts import KnownKeys, add_revoked_keys
 from plugins.ssh.library import asyncssh
 from tests.faults.limited import cluster, make_keys
 from tests.faults.limited import key as find_key_problem
@@ -37,9 +37,8 @@ FILES: dict[str, tuple[int, str, Callable[[Path], object]]] = {
     "theme.toml": (1024, THEME.read_text(), read_theme),
     "keys.toml": (1024, "", read_keys),
     "password": (64, "", lambda path: resolve_secret({"file": str(path)})),
-    "ssh_config": (1024, "", lambda path: builtin_config.read_config("lb1", path)),
     "known_hosts": (16384, "", lambda path: known_hosts.read_known_keys([path], "lb1", 22, "")),
-    "revoked_keys": (16384, "", lambda path: read_revoked_keys([path], [])),
+    "revoked_keys": (16384, "", lambda path: add_revoked_keys(KnownKeys(host_name="lb1"), [path]).revoked),
 }
 
 

@@ -23,7 +23,6 @@ SAID = {
     "theme": f"larger than 1024 KiB: {SHORTEN}",
     "secret": f"larger than 64 KiB: {SHORTEN}",
     "SSH key": f"larger than 64 KiB: {SHORTEN}",
-    "SSH configuration": f"larger than 1024 KiB: {SHORTEN}",
     "known_hosts": f"larger than 16384 KiB: {SHORTEN}",
     "configuration of a load balancer": f"larger than 4096 KiB: {SHORTEN}",
     "output of a command": "the output is larger than 256 KiB",

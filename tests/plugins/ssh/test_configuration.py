@@ -1,4 +1,4 @@
-"""Common SSH configurations, read with the OpenSSH client or with asyncssh."""
+"""Common SSH configurations, read with the OpenSSH client."""
 
 import asyncio
 import shutil
@@ -9,7 +9,6 @@ import psutil
 import pytest
 
 import plugins.ssh.openssh
-import plugins.ssh.target
 from console.ports.plugins import Context
 from plugins.ssh import SSH
 from plugins.ssh.options import FAST_CIPHER, SLOW_CIPHER
@@ -17,15 +16,8 @@ from plugins.ssh.target import Target, resolve_target
 from tests.plugins.support.ssh_server import Network, refusal, write_key
 
 HOST = "Host app1\n    HostName 127.0.0.1\n    User deploy\n"
-CLIENT = shutil.which("ssh")
 Found = Callable[..., Awaitable[Target]]
-needs_client = pytest.mark.skipif(CLIENT is None, reason="the OpenSSH client is not installed")
-
-
-@pytest.fixture(params=[pytest.param("openssh", marks=needs_client), "asyncssh"])
-def any_reader(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    if request.param == "asyncssh":
-        monkeypatch.setattr(plugins.ssh.target.shutil, "which", lambda _: None)
+pytestmark = pytest.mark.skipif(not shutil.which("ssh"), reason="the OpenSSH client is not installed")
 
 
 @pytest.fixture
@@ -58,9 +50,7 @@ def found(home: Path) -> Found:
     ],
     ids=["comment", "times", "missing-key", "latin-1", "include"],
 )
-async def test_a_configuration_that_openssh_takes_leads_to_the_host(
-    any_reader: None, home: Path, network: Network, config: str
-) -> None:
+async def test_a_configuration_that_openssh_takes_leads_to_the_host(home: Path, network: Network, config: str) -> None:
     server = await network.server()
     write_key(network.client_key, home / ".ssh/id_ed25519")
     (home / ".ssh/ports.conf").write_text(f"Port {server.port} # office\n")
@@ -75,14 +65,13 @@ async def test_a_configuration_that_openssh_takes_leads_to_the_host(
     assert server.logins == ["deploy"]
 
 
-async def test_times_may_have_units_and_none_is_the_default(any_reader: None, found: Found) -> None:
+async def test_times_may_have_units_and_none_is_the_default(found: Found) -> None:
     timed = await found(f"{HOST}    ConnectTimeout 1m30s\n    ServerAliveInterval 1m\n")
     assert (timed.timeout_s, timed.options["keepalive_interval"]) == (90.0, 60.0)
     none = await found(f"{HOST}    ConnectTimeout none\n")
     assert (none.timeout_s, none.options["keepalive_interval"]) == (5.0, 10.0)
 
 
-@needs_client
 @pytest.mark.parametrize(
     ("lines", "command", "jump"),
     [
@@ -103,7 +92,6 @@ async def test_the_first_of_proxy_command_and_proxy_jump_counts(
     assert (told.proxy_command.command if told.proxy_command else "") == command
 
 
-@needs_client
 async def test_match_blocks_count_as_openssh_evaluates_them(found: Found) -> None:
     text = (
         "Match final host 127.0.0.1\n Port 2201\nMatch host app1 exec true\n User ops\nHost app1\n HostName 127.0.0.1\n"
@@ -112,7 +100,6 @@ async def test_match_blocks_count_as_openssh_evaluates_them(found: Found) -> Non
     assert (told.configuration.port, told.configuration.user) == (2201, "ops")
 
 
-@needs_client
 async def test_the_address_of_a_node_is_its_host_name_also_for_match_and_tokens(found: Found, home: Path) -> None:
     text = "Match host 127.0.0.2\n User ops\n IdentityFile ~/.ssh/%h.%r\n"
     told = await found(text, "db1", {"db1": "127.0.0.2"})
@@ -120,9 +107,7 @@ async def test_the_address_of_a_node_is_its_host_name_also_for_match_and_tokens(
     assert told.configuration.get_paths("identityfile") == (home / ".ssh/127.0.0.2.ops",)
 
 
-async def test_a_host_name_in_the_configuration_comes_before_the_address_of_the_node(
-    any_reader: None, found: Found
-) -> None:
+async def test_a_host_name_in_the_configuration_comes_before_the_address_of_the_node(found: Found) -> None:
     assert (
         await found("Host db1\n HostName 127.0.0.3\n", "db1", {"db1": "127.0.0.2"})
     ).configuration.host == "127.0.0.3"
@@ -131,7 +116,7 @@ async def test_a_host_name_in_the_configuration_comes_before_the_address_of_the_
 
 @pytest.mark.parametrize("host", ["-oProxyCommand=touch x", "a b", "a;touch x", "$(touch x)", "a\nb"])
 async def test_what_is_no_host_name_is_given_to_no_program(
-    any_reader: None, network: Network, monkeypatch: pytest.MonkeyPatch, host: str
+    network: Network, monkeypatch: pytest.MonkeyPatch, host: str
 ) -> None:
     monkeypatch.chdir(network.folder)
     for shells, name in ((network.shells(), host), (network.shells({"app1": host}), "app1")):
@@ -139,7 +124,6 @@ async def test_what_is_no_host_name_is_given_to_no_program(
     assert not (network.folder / "x").exists()
 
 
-@needs_client
 async def test_a_command_of_the_configuration_that_hangs_is_ended_and_told(
     found: Found, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -154,13 +138,11 @@ async def test_a_command_of_the_configuration_that_hangs_is_ended_and_told(
     pytest.fail("the command still runs")
 
 
-@needs_client
 async def test_what_openssh_refuses_is_told_in_its_words(found: Found) -> None:
     with pytest.raises(ValueError, match=r"^line 2: Bad port 'many'"):
         await found("Host app1\n Port many\n")
 
 
-@needs_client
 @pytest.mark.parametrize(
     ("allowed", "offered"),
     [
@@ -174,3 +156,12 @@ async def test_a_faster_cipher_is_preferred_only_if_allowed(
 ) -> None:
     target = await found(f"{HOST}Ciphers {','.join(allowed)}\n")
     assert list(target.options["encryption_algs"]) == offered
+
+
+async def test_no_host_is_contacted_without_the_client(network: Network, monkeypatch: pytest.MonkeyPatch) -> None:
+    server = await network.server()
+    network.know(server)
+    network.alias("db1", server.port)
+    monkeypatch.setenv("PATH", str(network.folder))
+    assert "install the package openssh-client" in await refusal(network.shells().on("db1"))
+    assert server.logins == []

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from plugins.ssh.known_hosts import KnownKeys, read_known_keys
+from plugins.ssh.known_hosts import REVOCATION_LIST_MAGIC_BYTES, KnownKeys, read_known_keys
 from plugins.ssh.library import asyncssh
 from tests.plugins.support.ssh_server import Network, refusal
 
@@ -139,3 +139,40 @@ async def test_a_key_that_the_configuration_revokes_is_refused(network: Network,
     assert (await shells.on("db2").run(["true"])).status == 0
     listed.unlink()
     assert "cannot read RevokedHostKeys" in await refusal(network.shells().on("db2"))
+
+
+@pytest.mark.skipif(shutil.which("ssh-keygen") is None, reason="ssh-keygen is not installed")
+@pytest.mark.parametrize("revoked", ["key in a text", "key", "authority", "certificate", "another certificate"])
+async def test_a_certificate_does_not_outweigh_a_revocation(network: Network, revoked: str) -> None:
+    authority = asyncssh.generate_private_key("ssh-ed25519")
+    server = await network.server(authority=authority)
+    authority_file, entries, listed = (network.folder / name for name in ("authority.pub", "entries", "revoked"))
+    authority_file.write_bytes(authority.export_public_key())
+    entries_by_case = {
+        "authority": authority.export_public_key(),
+        "certificate": b"id: db1\n",
+        "another certificate": b"id: db2\n",
+    }
+    entries.write_bytes(entries_by_case.get(revoked, server.key.export_public_key()))
+    if revoked == "key in a text":
+        entries.rename(listed)
+    else:
+        command = ["ssh-keygen", "-q", "-k", "-f", str(listed), "-s", str(authority_file), str(entries)]
+        await asyncio.to_thread(subprocess.run, command, check=True)
+    network.known_hosts.write_text(f"@cert-authority [127.0.0.1]:{server.port} {authority_file.read_text()}")
+    network.alias("db1", server.port, f"RevokedHostKeys {listed}")
+    shell = network.shells().on("db1")
+    if revoked == "another certificate":
+        assert (await shell.run(["true"])).status == 0
+    else:
+        assert "db1 presented a revoked host key" in await refusal(shell)
+        assert server.logins == []
+
+
+@pytest.mark.skipif(shutil.which("ssh-keygen") is None, reason="ssh-keygen is not installed")
+async def test_a_damaged_binary_list_of_revoked_keys_trusts_no_host(network: Network) -> None:
+    server = await network.server()
+    network.know(server)
+    (network.folder / "revoked").write_bytes(REVOCATION_LIST_MAGIC_BYTES + b"cut off")
+    network.alias("db1", server.port, f"RevokedHostKeys {network.folder / 'revoked'}")
+    assert "cannot read RevokedHostKeys" in await refusal(network.shells().on("db1"))
