@@ -7,8 +7,11 @@ from pathlib import Path
 import pytest
 
 from console.api import Permission, ScriptStep, Secret, Use
+from console.cli.common.settings import UsageError
+from console.cli.role_scripts.folder import ScriptFolder
 from console.cli.role_scripts.host_script import format_host_script, make_file_name
 from console.cli.role_scripts.team_file import make_team_files
+from console.cli.role_scripts.written_secrets import list_written_secrets
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.mongodb.client import Login
@@ -102,3 +105,56 @@ def test_the_copy_for_a_team_has_nothing_personal(
     assert "tlsCAFile=/site/clusters/ca.pem&" in replica_set["uri"]
     assert (table["shell"], table["nodes"][0]["ssh"]) == ({"plugin": "ssh"}, "db1")
     assert "PASSWORD" not in files["shop.toml"]
+
+
+@pytest.mark.parametrize(
+    ("text", "place", "fix"),
+    [
+        ('recording.webhook.url = "https://chat/hooks/xk3canary7q9w8"', "recording.webhook.url", "{token}"),
+        ('recording.webhook.url = "https://chat/hooks/qwcanaryertzuiopasdfghjkly"', "recording.webhook.url", "{token}"),
+        ('recording.webhook.url = "https://chat/{token}?sig=8canary"', "recording.webhook.url", "{token}"),
+        ('[[journal]]\nplugin = "webhook"\nurl = "https://a/T01/B02/XcanaryY"', "journal[0].url", "{token}"),
+        ('replica_set.uri = "mongodb://a/?tlsCertificateKeyFilePassword=canary"', "replica_set.uri", "TLS key"),
+        ('[[journal]]\nuri = "mongodb://ann:canary@a/"', "journal[0].uri", "`username`"),
+        ('[[probes]]\nurl = "https://a/status?api_key=canary"', "probes[0].url", "an address without it"),
+        ('health.path = "/health?token=canary"', "health.path", "secret_query"),
+        ('[[nodes]]\nservice.start = ["curl", "-u", "ann:canary", "https://a"]', "nodes[0].service.start", "script"),
+        ('[[nodes]]\nsize.set = ["resize", "--password", "canary7"]', "nodes[0].size.set", "script"),
+        ('[[balancers]]\nplugin = "own"\napi_token = "canary"', "balancers[0].api_token", "file"),
+        ('# url = "https://chat/hooks/xk3canary7q9w8"', "a comment", "delete"),
+        ('name = "shop"  # was mongodb://ann:canary@a/', "a comment", "delete"),
+    ],
+)
+def test_a_written_secret_is_named_by_its_place_with_the_fix(text: str, place: str, fix: str) -> None:
+    [problem] = list_written_secrets(text)
+    assert problem.startswith(f"{place}: ")
+    assert (fix in problem, "canary" in problem) == (True, False)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        PERSONAL_FILE,
+        'recording.webhook = { url = "https://chat/hooks/{token}", token = { file = "/etc/hook.token" } }',
+        'recording.webhook = { url = "https://chat/send?token={token}", token = { env = "TOKEN" } }',
+        '[[journal]]\nplugin = "webhook"\nurl = "https://siem-7f3a9c.example:8443/api/v2/audit-events"',
+        'health = { path = "/health", secret_query = { token = { keyring = "shop/health" } } }',
+        '[[nodes]]\nservice.start = ["ssh", "-p", "2222", "a", "ctl", "--password-file", "/etc/ctl.password"]',
+        '# token = { file = "~/.config/watchkeeper/secrets/shop.token" }',
+    ],
+)
+def test_a_reference_to_a_secret_is_none(text: str) -> None:
+    assert list_written_secrets(text) == []
+
+
+def test_nothing_is_written_if_the_copy_for_a_team_would_have_a_secret(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PASSWORD", "the administrator's")
+    text = f'{PERSONAL_FILE}[recording.webhook]\nurl = "https://127.0.0.1:1/hooks/xk3canary7q9w8"\n'
+    file = ClusterFile.decode(text, tmp_path / "shop.toml", PluginLoader((find_bundled_dir("plugins"),)))
+    login = Login(username="admin", password=Secret("the administrator's"))
+    permission = make_replica_set_permission(Use.OPERATOR, login, login, {}, True)
+    with pytest.raises(UsageError, match=r"recording.webhook.url: write \{token\}"):
+        ScriptFolder(tmp_path / "team", file, Use.OPERATOR, "ops").write([permission], with_team_file=True)
+    assert not (tmp_path / "team").exists()

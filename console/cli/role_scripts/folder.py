@@ -33,14 +33,18 @@ class ScriptFolder:
         hosts = dict.fromkeys(item.host for item in permissions if item.step and item.user)
         scripts = list(dict.fromkeys(item.script for item in permissions if item.script))
         users = {table: user for script in scripts for table, user in script.new_users}
+        needs_team_file = with_team_file and (hosts or scripts) and (users or self._unix_group)
         try:
+            team_files = (
+                make_team_files(self._file, users, is_for_group=bool(self._unix_group)) if needs_team_file else {}
+            )
             commands = [self._write_host_script(host, permissions) for host in hosts]
             commands += self._write_other_scripts(scripts)
             lines = ["Read each script, then run it. Its first lines say how to remove what it installs.", *commands]
             if not commands:
                 return ["No script was written."]
-            if with_team_file and (users or self._unix_group):
-                lines += ["Then install the team's copy of the cluster file:", self._write_team_files(users)]
+            if team_files:
+                lines += ["Then install the team's copy of the cluster file:", self._write_team_files(team_files)]
         except OSError as error:
             raise UsageError(
                 f"--scripts: cannot write to {self._path}: {error.strerror}; give another folder"
@@ -68,8 +72,7 @@ class ScriptFolder:
             commands.append(f"  {script.command} {path}")
         return commands
 
-    def _write_team_files(self, users: dict[str, str]) -> str:
-        texts = make_team_files(self._file, users, is_for_group=bool(self._unix_group))
+    def _write_team_files(self, texts: dict[str, str]) -> str:
         paths = [self._write_file(f"shared/{name}", text) for name, text in texts.items()]
         return f"  sudo install -D -m 644 -t {shlex.quote(str(get_system_config_dir() / 'clusters'))} {' '.join(paths)}"
 

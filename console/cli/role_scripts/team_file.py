@@ -6,6 +6,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
+from console.cli.common.settings import UsageError
+from console.cli.role_scripts.written_secrets import list_written_secrets
 from console.cluster.identity.shell_names import strip_jump_hosts
 from console.config.clusterfile import MAX_FILE_BYTES, ClusterFile
 from console.config.editing import change_settings
@@ -18,7 +20,7 @@ CERTIFICATE_MARK = "-----BEGIN CERTIFICATE-----"
 
 
 def make_team_files(file: ClusterFile, users: Mapping[str, str], *, is_for_group: bool) -> dict[str, str]:
-    """The texts by file name. `users` is as in `ScriptFile.new_users`."""
+    """The texts by name. `users` is as in `ScriptFile.new_users`. Raises UsageError if one would have a secret."""
     settings: dict[str, Any] = dict.fromkeys(PERSONAL_SETTINGS) if is_for_group else {}
     for table, user in users.items():
         if user:
@@ -29,6 +31,11 @@ def make_team_files(file: ClusterFile, users: Mapping[str, str], *, is_for_group
     text = change_settings(file.text, settings)
     if is_for_group:
         text = _remove_ssh_users(text, file)
+    if problems := list_written_secrets(text):
+        raise UsageError(
+            f"--scripts: nothing was written: every user could read a secret in the team's copy of {file.path}. "
+            "Correct this, and run the command again:" + "".join(f"\n  {problem}" for problem in problems)
+        )
     certificates = {}
     for path in sorted(file.path.absolute().parent.iterdir()):
         spellings = [spelling for spelling in _list_spellings(path) if spelling in text]
