@@ -4,9 +4,9 @@ import asyncio
 import html
 import re
 import time
-from collections import deque
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 from typing import Any, Protocol
 from urllib.parse import quote
 
@@ -20,14 +20,13 @@ from console.instances.plugin_instances import PluginFactory
 from console.ports.protocols import NotKept
 from console.recording.codec import encode
 from console.recording.readiness_events import ReadinessChanges, make_readiness_event
+from console.recording.waiting_events import WaitingEvent, WaitingEvents
 from console.system.tasks import TaskOwner
 from console.values.immutable import Immutable
 from console.values.times import format_time
 
 FIRST_RETRY_DELAY_S = 1.0
 MAX_RETRY_DELAY_S = 60.0
-MAX_EVENT_AGE_S = 3600.0
-"""An event that the receiver never accepts must not block the later ones for ever."""
 CLOSE_TIMEOUT_S = 5.0
 CONTENT_TYPE_BY_FORMAT = {"cloudevents": "application/cloudevents+json", "text": "application/json"}
 FORMAT_FIX = 'Check `url` and `format` in [recording.webhook]: Slack and Mattermost need format = "text"'
@@ -75,15 +74,22 @@ def make_receiver(file: ClusterFile, *, with_token: bool = True) -> EventReceive
 class IncidentNotifier:
     """Sends events in order, and repeats each until it is accepted, or rejected as malformed."""
 
-    def __init__(self, cluster: str, receiver: EventReceiver | None, log: Callable[[str], None]) -> None:
+    def __init__(
+        self, cluster: str, receiver: EventReceiver | None, log: Callable[[str], None], state_dir: Path
+    ) -> None:
         self._cluster = cluster
         self._receiver = receiver
         self._log = log
-        self._waiting: deque[tuple[float, bytes]] = deque()
-        """Each event with the monotonic time after which it is given up."""
+        self._waiting = WaitingEvents(state_dir, cluster, log)
         self._readiness = ReadinessChanges()
         self._tasks = TaskOwner()
         self._task: asyncio.Task[None] | None = None
+
+    def send_stored(self) -> None:
+        """Continue with the events of the last recorder. Call it first, and only with the lock of the recording."""
+        if self._receiver:
+            self._waiting.load()
+            self._start_sending(self._receiver)
 
     def report(self, former: Incident | None, incident: Incident) -> None:
         evidence = _list_evidence(incident) if self._receiver and self._receiver.accepts_evidence else []
@@ -94,12 +100,13 @@ class IncidentNotifier:
             event = _make_event(self._cluster, phase, incident)
             line = f"incident {phase} at {format_time(event['time'])}: {incident.summary}"
             self._log(line)
+            waiting = WaitingEvent(document=event, line=line)
             if evidence:
-                event["data"]["evidence"] = evidence
-                line += "".join(
-                    f"\n{piece['source']} on {', '.join(piece['nodes'])}: {piece['text']}" for piece in evidence
+                waiting.evidence_data = {"evidence": evidence}
+                waiting.evidence_lines = tuple(
+                    f"{piece['source']} on {', '.join(piece['nodes'])}: {piece['text']}" for piece in evidence
                 )
-            self._send(event, line)
+            self._send(waiting)
 
     def report_readiness(self, snapshot: Snapshot, _: object) -> None:
         """A listener of the monitor. A message may quote a host, so by default only its title is sent."""
@@ -107,43 +114,57 @@ class IncidentNotifier:
             event = make_readiness_event(snapshot, phase, finding)
             line = f"readiness {phase} at {format_time(snapshot.at)}: {event['data']['title']}"
             self._log(line)
+            waiting = WaitingEvent(document=event, line=line)
             if self._receiver and self._receiver.accepts_evidence:
-                event["data"]["message"] = finding.message
-                line += f"\n{finding.message}"
-            self._send(event, line)
+                waiting.evidence_data = {"message": finding.message}
+                waiting.evidence_lines = (finding.message,)
+            self._send(waiting)
 
-    def _send(self, event: dict[str, Any], line: str) -> None:
+    def _send(self, event: WaitingEvent) -> None:
         if self._receiver:
-            body = _make_chat_message(f"{self._cluster}: {line}") if self._receiver.format == "text" else event
-            self._waiting.append((time.monotonic() + MAX_EVENT_AGE_S, encode(body)))
-            if self._task is None or self._task.done():
-                self._task = self._tasks.keep_running("calling the webhook", partial(self._send_all, self._receiver))
+            self._waiting.add(event)
+            self._start_sending(self._receiver)
+
+    def _start_sending(self, receiver: EventReceiver) -> None:
+        if self._task is None or self._task.done():
+            self._task = self._tasks.keep_running("calling the webhook", partial(self._send_all, receiver))
 
     async def aclose(self) -> None:
         if self._task:
             await asyncio.wait([self._task], timeout=CLOSE_TIMEOUT_S)
         await self._tasks.close()
-        if self._waiting:
-            self._log(f"webhook: {pluralize(len(self._waiting), 'event')} not delivered")
+        if count := len(self._waiting.events):
+            self._log(f"webhook: {pluralize(count, 'event')} not delivered; the next recorder tries again")
+            self._waiting.save()
         if self._receiver:
             await self._receiver.sender.close()
 
     async def _send_all(self, receiver: EventReceiver) -> None:
         delay_s = FIRST_RETRY_DELAY_S
-        while self._waiting:
-            deadline_s, event = self._waiting[0]
+        while self._waiting.events:
+            event = self._waiting.events[0]
+            body = self._make_body(event, receiver)
+            started_s = time.monotonic()
             try:
-                if rejection := await receiver.sender.send_event(event, CONTENT_TYPE_BY_FORMAT[receiver.format]):
+                if rejection := await receiver.sender.send_event(body, CONTENT_TYPE_BY_FORMAT[receiver.format]):
                     self._log(f"webhook: {rejection}; the event is not sent again. {FORMAT_FIX}")
             except NotKept as error:
-                if time.monotonic() < deadline_s:
+                if event.retry_left_s > 0:
                     self._log(f"webhook: {error}; trying again in {delay_s:g} s")
                     await asyncio.sleep(delay_s)
+                    self._waiting.count_wait(time.monotonic() - started_s)
                     delay_s = min(MAX_RETRY_DELAY_S, 2 * delay_s)
                     continue
                 self._log(f"webhook: {error}; one event is not delivered. Check `webhook` in [recording]")
-            self._waiting.popleft()
+            self._waiting.remove(event)
             delay_s = FIRST_RETRY_DELAY_S
+
+    def _make_body(self, event: WaitingEvent, receiver: EventReceiver) -> bytes:
+        if not receiver.accepts_evidence:  # the last recorder may have had another setting
+            event = WaitingEvent(document=event.document, line=event.line)
+        if receiver.format == "text":
+            return encode(_make_chat_message("\n".join((f"{self._cluster}: {event.line}", *event.evidence_lines))))
+        return encode(event.document | {"data": event.document.get("data", {}) | event.evidence_data})
 
 
 def _list_new_phases(former: Incident | None, incident: Incident) -> tuple[str, ...]:

@@ -1,7 +1,9 @@
 """The command `record`, and the recorded peaks in `advise`."""
 
+import asyncio
 import json
 import socket
+import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -10,11 +12,13 @@ import pytest
 from msgspec.structs import replace
 
 from console.recording.reader import Recording
+from console.recording.waiting_events import WaitingEvent, WaitingEvents
 from console.recording.writer import RecordingWriter
 from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
 from tests.cli.console_process import ConsoleProcess
 from tests.cluster import pictures
+from tests.plugins.support.http_server import answer, serving
 
 RECORDING = "state/recordings/shop.sqlite3"
 
@@ -37,6 +41,19 @@ def test_the_recorder_reports_an_incident_and_ends_at_sigterm(tmp_path: Path) ->
             process.terminate()
     assert (process.returncode, console.sent) == (0, [])
     assert len(Recording(tmp_path / RECORDING).read_incidents()) == 1
+
+
+async def test_the_recorder_sends_what_the_last_one_could_not_deliver(tmp_path: Path) -> None:
+    event = WaitingEvent(document={"id": "one:started", "data": {}}, line="incident started")
+    WaitingEvents(tmp_path / "state", "shop", print).add(event)
+    requests: list[bytes] = []
+    async with serving(answer(b"", seen=requests), timeout_s=60) as port:
+        file = tmp_path / "shop.toml"
+        file.write_text(f'{cluster_file("shop")}\n[recording]\nwebhook.url = "http://127.0.0.1:{port}/"')
+        options = ("--cluster", str(file), "--state-dir", str(tmp_path / "state"), "--no-metrics", "--for", "0")
+        recorder = await asyncio.create_subprocess_exec(sys.executable, "-m", "console", "record", *options)
+        assert await recorder.wait() == 0
+    assert [json.loads(body)["id"] for body in requests[1::2]] == ["one:started"]
 
 
 @pytest.mark.parametrize(

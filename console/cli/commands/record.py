@@ -88,7 +88,7 @@ def _adapt_file(file: ClusterFile, write_probe: bool) -> None:
 async def _record(file: ClusterFile, address: tuple[str, int] | None, write_probe: bool, seconds: float | None) -> None:
     if task := asyncio.current_task():
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
-    notifier = IncidentNotifier(file.table.name, make_receiver(file), _log)
+    notifier = IncidentNotifier(file.table.name, make_receiver(file), _log, get_settings().state_dir)
     async with aclosing(notifier), AsyncExitStack() as stack:
         monitor = await stack.enter_async_context(Monitor.open(file, get_settings().state_dir, record=True))
         monitor.reloader.adapt_file = lambda edited: _adapt_file(edited, write_probe)
@@ -98,6 +98,7 @@ async def _record(file: ClusterFile, address: tuple[str, int] | None, write_prob
         recorder.listeners.append(notifier.report)
         stack.enter_context(monitor.subscribe(notifier.report_readiness))
         recorder.queue.writer.lock()
+        notifier.send_stored()
         if write_probe:
             monitor.start_write_probe()
         if address:

@@ -2,6 +2,7 @@
 
 import json
 from datetime import timedelta
+from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
@@ -71,7 +72,7 @@ def test_an_unmet_requirement_can_be_accepted() -> None:
 
 
 @pytest.mark.parametrize("accepts_evidence", [False, True])
-async def test_the_webhook_gets_a_lasting_fault_once_and_then_its_end(accepts_evidence: bool) -> None:
+async def test_the_webhook_gets_a_lasting_fault_once_and_then_its_end(accepts_evidence: bool, tmp_path: Path) -> None:
     class Receiver(list[bytes]):
         async def send_event(self, body: bytes, content_type: str) -> str:
             self.append(body)
@@ -81,7 +82,9 @@ async def test_the_webhook_gets_a_lasting_fault_once_and_then_its_end(accepts_ev
             pass
 
     bodies = Receiver()
-    notifier = IncidentNotifier("shop", EventReceiver(bodies, "cloudevents", accepts_evidence), lambda line: None)
+    notifier = IncidentNotifier(
+        "shop", EventReceiver(bodies, "cloudevents", accepts_evidence), lambda line: None, tmp_path
+    )
     lasting = with_reports(calm(), lb2=FAULTS["lb2"])
     for minute, snapshot in enumerate([with_reports(calm(), **FAULTS), lasting, lasting, calm(), calm()]):
         notifier.report_readiness(replace(snapshot, at=snapshot.at + timedelta(minutes=minute)), ())
