@@ -46,7 +46,10 @@ class HealthView(Immutable, kw_only=True):
     database: Health | None = None
     """The state of its database connection, as it reports it; None if it does not."""
     error: str = ""
-    """The server's own error text in its health answer, masked; empty if it has given none."""
+    """The server's own error text in its health answer, masked; empty if it has given none.
+
+    If `reason` repeats it, it must come last, after `; error: `. Reports for other people leave that part out.
+    """
 
 
 class BalancerView(Immutable, kw_only=True):

@@ -4,18 +4,16 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from compression import zstd
 from contextlib import suppress
-from enum import Enum
 from functools import partial
-from typing import Any
 
 import msgspec
-from msgspec.structs import asdict, replace
 
 from console.cluster.text import make_printable
 from console.ports.secrets import hide_secrets, list_secret_values
 from console.recording.database import Database, RecordingError
 from console.recording.masking import mask_document
 from console.values.bytesize import format_bytes
+from console.values.nested import map_texts
 
 MAX_UNPACKED_BYTES = 256 * 2**20
 """Of one block."""
@@ -39,7 +37,7 @@ EXCESS_AGE_DECIMALS_PATTERN = re.compile(rb'(age_s":\d++\.\d)\d++(?=[,}])')
 def encode(value: object) -> bytes:
     document = msgspec.json.encode(value, enc_hook=str.__str__)
     if secrets := [secret for secret in list_secret_values() if _escape(secret) in document]:
-        document = msgspec.json.encode(_map_texts(value, partial(hide_secrets, secrets=secrets)), enc_hook=str.__str__)
+        document = msgspec.json.encode(map_texts(value, partial(hide_secrets, secrets=secrets)), enc_hook=str.__str__)
     for pattern in (EXCESS_AGE_DECIMALS_PATTERN, EXCESS_DECIMALS_PATTERN):
         document = b"".join(pattern.split(document))
     return document
@@ -53,7 +51,7 @@ def decode[DecodedT](document: bytes, kind: type[DecodedT]) -> DecodedT | None:
         text = document.decode()
     except ValueError, msgspec.DecodeError, RecursionError:
         return None
-    return value if text.isprintable() and "\\" not in text.replace('\\"', "") else _map_texts(value, _clean_text)
+    return value if text.isprintable() and "\\" not in text.replace('\\"', "") else map_texts(value, _clean_text)
 
 
 def pack(value: object) -> bytes:
@@ -66,9 +64,9 @@ def unpack[DecodedT](database: Database, data: bytes, kind: type[DecodedT]) -> D
     return decode(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b""), kind)
 
 
-def mask_packed(database: Database, data: bytes) -> bytes:
-    """The same packed value, masked again. Raises RecordingError if it expands too much."""
-    return zstd.compress(mask_document(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b"")))
+def convert_packed(database: Database, data: bytes, convert: Callable[[bytes], bytes]) -> bytes:
+    """A packed value with its document converted. Raises RecordingError if it expands too much."""
+    return zstd.compress(convert(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b"")))
 
 
 class StreamCompressor:
@@ -110,17 +108,3 @@ def _clean_text(text: str) -> str:
 def _escape(secret: str) -> bytes:
     """As it would appear in JSON; a secret from the environment may be invalid UTF-8."""
     return msgspec.json.encode(secret.encode(errors="replace").decode())[1:-1]
-
-
-def _map_texts(value: Any, convert: Callable[[str], str]) -> Any:
-    """The same value with each free text converted; the names of fields and states stay."""
-    match value:
-        case str() if not isinstance(value, Enum):
-            return convert(value)
-        case msgspec.Struct():
-            return replace(value, **{name: _map_texts(field, convert) for name, field in asdict(value).items()})
-        case tuple() | list():
-            return tuple(_map_texts(item, convert) for item in value)
-        case dict():
-            return {key: _map_texts(item, convert) for key, item in value.items()}
-    return value

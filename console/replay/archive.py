@@ -51,12 +51,14 @@ class Archive(Immutable):
         except JournalError as error:
             return (), [f"The actions of operators are missing. {error}"]
 
-    def export(self, target: Path, start: datetime, end: datetime, verb: str = "Saved") -> list[str]:
+    def export(
+        self, target: Path, start: datetime, end: datetime, verb: str = "Saved", *, with_quotes: bool = False
+    ) -> list[str]:
         """Write a period to a new file; return a summary with the verb, and what is missing. Raises RecordingError."""
         if end < start:
             raise RecordingError(f"The period ends at {format_time(end)}, before its start at {format_time(start)}")
         actions, problems = self.read_operator_actions(start)
-        export_period(self.recording, target, start, end, actions)
+        export_period(self.recording, target, start, end, actions, with_quotes=with_quotes)
         copy = Recording(target)
         periods = copy.list_periods()
         first = periods[0].start

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from operator import itemgetter
 
+from console.cluster.evidence.omission import omit_quotes
 from console.cluster.history.samples import Sample
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.incidents.ending import find_ending
@@ -45,7 +46,9 @@ class IncidentReport(Immutable, kw_only=True):
     """What the report lacks."""
 
 
-def build_incident_report(archive: Archive, incident: Incident, now: datetime) -> IncidentReport:
+def build_incident_report(
+    archive: Archive, incident: Incident, now: datetime, *, with_quotes: bool = False
+) -> IncidentReport:
     """The report of a row of the timeline; without a recording it has no charts. `now` ends an open incident."""
     last = max(incident.started_at, incident.ended_at or now)
     margin = timedelta(seconds=max(MIN_CHART_MARGIN_S, incident.get_seconds_since_start(last) / 5))
@@ -68,6 +71,8 @@ def build_incident_report(archive: Archive, incident: Incident, now: datetime) -
     charts = tuple(chart for chart in make_cluster_series(samples, (end - start).total_seconds()) if chart.known_values)
     if not charts:
         notes.append("There are no charts, because this time is not in the recording")
+    if not with_quotes:
+        incident = omit_quotes(incident)
     actions = ((action.at, action.describe()) for action in incident.actions)
     rows_by_title = {
         "Impact": list(_describe_impact(incident, last, samples)),

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from console.change.reports.timeline_document import export_timeline
 from console.change.runbook.html_report import load_template
+from console.cluster.evidence.omission import omit_quotes
 from console.cluster.history.series import Series
 from console.cluster.incidents.incident import Incident
 from console.presentation.incidents import DATA_SOURCES_NOTE
@@ -60,9 +61,9 @@ def save_report(report: IncidentReport, folder: Path) -> str:
 
 
 def save_history(folder: Path, cluster: str, timeline: Sequence[Incident], now: datetime | None) -> str:
-    """Write all rows as Markdown, and say where. Raises OperatorError."""
+    """Write all rows as Markdown without quoted text, and say where. Raises OperatorError."""
     try:
-        return f"Saved the history as {export_timeline(folder, cluster, timeline, now, DATA_SOURCES_NOTE)}"
+        return f"Saved the history as {export_timeline(folder, cluster, omit_quotes(timeline), now, DATA_SOURCES_NOTE)}"
     except OSError as error:
         fix = "`watchkeeper timeline --markdown` prints it"
         raise OperatorError(f"Cannot save the history in {folder}: {error.strerror}. {fix}") from None

@@ -49,8 +49,9 @@ class ReplayNavigator:
     async def open_report(self, id: str) -> None:
         """Show the report of an incident."""
         with show_errors(self._app):
-            report = await read_report(self._app.feed, id)
-            await self._app.push_screen(ReportScreen(self._app.feed, report, self._app.journal_folder))
+            report = await read_report(self._app.feed, id, with_quotes=True)
+            saved_report = await read_report(self._app.feed, id)
+            await self._app.push_screen(ReportScreen(self._app.feed, report, saved_report, self._app.journal_folder))
 
     async def _run_replay_command(self, verb: str, rest: str) -> None:
         """Run `replay TIME`, `live`, or `save FROM TO [FILE]`, also named `export`. Raises OperatorError."""

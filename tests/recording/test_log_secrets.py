@@ -38,7 +38,7 @@ MESSAGE = (
 )
 SHOWN_MESSAGE = rf"{ERROR}: {MARKUP} \x1b[2J \xff mongodb://app:***@db1/pw https://a/b?*** password=*** {{***}}"
 COMMANDS = ("check", "check --json", "logs", "logs --json", "logs --all --json", "logs db3", "logs db3 --json")
-RECORDING_COMMANDS = ("report", "report --html", "replay --json")
+RECORDING_COMMANDS = ("report --evidence", "report --evidence --html", "replay --json")
 
 
 def write_logs(folder: Path) -> None:
@@ -94,13 +94,13 @@ async def read_screens(session: Session, folder: Path) -> dict[str, str]:
     return screens
 
 
-async def read_webhook(incident: Incident, event_format: str) -> str:
+async def read_webhook(incident: Incident, event_format: str, folder: Path) -> str:
     requests: list[bytes] = []
     async with serving(answer(b"", seen=requests)) as port:
         file = make_file(
             f'webhook = {{ url = "http://127.0.0.1:{port}/", format = "{event_format}", evidence = true }}'
         )
-        notifier = IncidentNotifier("shop", make_receiver(file), lambda _: None)
+        notifier = IncidentNotifier("shop", make_receiver(file), lambda _: None, folder)
         notifier.report(None, incident)
         await notifier.aclose()
     return b"".join(requests).decode()
@@ -115,7 +115,7 @@ async def watch_fault(world: World, folder: Path) -> tuple[dict[str, str], Recor
         [incident] = session.recorder.incidents
         recording = session.recorder.recording
     for event_format in ("cloudevents", "text"):
-        outputs[f"webhook as {event_format}"] = await read_webhook(incident, event_format)
+        outputs[f"webhook as {event_format}"] = await read_webhook(incident, event_format, folder)
     return outputs, recording
 
 
@@ -133,7 +133,7 @@ def test_every_output_has_the_error_and_none_has_a_secret_or_an_escape_sequence(
     assert {name: text for name, text in outputs.items() if ERROR not in text} == {}
     for forbidden in (SECRET, "\x1b[2J", "\\u001b", "\udcff"):
         assert [name for name, text in outputs.items() if forbidden in text] == [], forbidden
-    assert "&lt;script&gt;" in outputs["report --html"]
-    assert MARKUP not in outputs["report --html"] + outputs["report"]
+    assert "&lt;script&gt;" in outputs["report --evidence --html"]
+    assert MARKUP not in outputs["report --evidence --html"] + outputs["report --evidence"]
     assert "/share?***" in outputs["logs db3"]
     assert "filter: {note: ?}" in outputs["logs --json"]

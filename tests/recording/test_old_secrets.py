@@ -59,14 +59,14 @@ def test_no_output_and_no_export_has_it(tmp_path: Path, monkeypatch: pytest.Monk
     assert SECRET in read_stored_documents(recording)
 
     now = datetime.now(UTC)
-    export_period(recording, tmp_path / "export", now - timedelta(hours=1), now)
+    export_period(recording, tmp_path / "export", now - timedelta(hours=1), now, with_quotes=True)
     outputs = {
         "export": read_stored_documents(Recording(tmp_path / "export")),
         "history": repr([recording.read_events(), recording.read_incidents()]),
     }
     (tmp_path / "shop.toml").write_text(cluster_file("shop"))
     options = ["--cluster", str(tmp_path / "shop.toml"), "--state-dir", str(tmp_path / "state")]
-    for command in ("report", "report --html", "replay --json"):
+    for command in ("report --evidence", "report --evidence --html", "replay --json"):
         outputs[command] = CliRunner().invoke(root, [*options, *command.split(), str(recording.path)]).output
     for name, text in outputs.items():
         assert "LDAP sync failed" in text, name

@@ -33,9 +33,11 @@ async def record_failure(folder: Path) -> Path:
 
 def test_a_password_in_a_health_answer_is_masked_everywhere(tmp_path: Path) -> None:
     path, export = asyncio.run(record_failure(tmp_path)), tmp_path / "export.sqlite3"
-    assert watchkeeper(tmp_path, "replay", str(path), "--export", str(export))[0] == 0
-    texts = [watchkeeper(tmp_path, *words.split(), str(export))[1] for words in ("replay --json", "report --html")]
-    texts.append(watchkeeper(tmp_path, "report", str(export))[1].replace("\\", ""))
+    assert watchkeeper(tmp_path, "replay", str(path), "--export", str(export), "--evidence")[0] == 0
+    texts = [
+        watchkeeper(tmp_path, *words.split(), str(export))[1] for words in ("replay --json", "report --html --evidence")
+    ]
+    texts.append(watchkeeper(tmp_path, "report", "--evidence", str(export))[1].replace("\\", ""))
     for recording in map(Recording, (path, export)):
         with recording.open() as database:
             texts.append(repr([read_documents(database, Table.SNAPSHOTS, part) for part in list_segments(database)]))

@@ -9,6 +9,7 @@ import click
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import NumberRange
 from console.cli.common.settings import (
+    EVIDENCE_OPTION,
     JSON_OPTION,
     PATH_OPTION_TYPE,
     UsageError,
@@ -44,6 +45,7 @@ LATEST_ALLOWED_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 @click.option("--export", "target", type=PATH_OPTION_TYPE, metavar="FILE", help="Write a period to this new file.")
 @click.option("--from", "start", metavar="TIME", help="Start of that period (default: 15 minutes before --at or --to).")
 @click.option("--to", "end", metavar="TIME", help="End of that period (default: 15 minutes after --at).")
+@EVIDENCE_OPTION
 @JSON_OPTION
 @with_common_options
 def replay(
@@ -54,6 +56,7 @@ def replay(
     target: Path | None,
     start: str | None,
     end: str | None,
+    with_quotes: bool,
     as_json: bool,
 ) -> None:
     """Show the cluster at a time in the past, from its recording or from a saved FILE.
@@ -62,6 +65,8 @@ def replay(
     """
     if (start or end) and not target:
         raise UsageError("--from and --to select the period of --export FILE; to show one moment, use --at")
+    if with_quotes and not target:
+        raise UsageError("--evidence applies to --export FILE; a replay shows all that is recorded")
     if target and (as_json or events or steps):
         raise UsageError("--export cannot be combined with --json, --event or --step")
     archive, file = open_archive(path)
@@ -72,7 +77,8 @@ def replay(
         first = parse_replay_time(start, archive) if start else min(wanted, last) - EXPORT_TIME_MARGIN
         if end and file and last < first:  # a time of day that has not come yet
             last = parse_time(end, datetime.now(UTC))
-        echo("\n".join(archive.export(target, first, last, "Saved" if sys.stdout.isatty() else "Exported")))
+        verb = "Saved" if sys.stdout.isatty() else "Exported"
+        echo("\n".join(archive.export(target, first, last, verb, with_quotes=with_quotes)))
         return
     moment = player.seek(wanted)
     for move, count in ((player.seek_event, events), (player.step, steps)):

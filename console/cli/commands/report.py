@@ -9,7 +9,7 @@ import click
 from console.cli.commands.replay import LATEST_ALLOWED_TIME, open_archive, parse_replay_time
 from console.cli.commands.timeline import read_incidents
 from console.cli.common.echo import echo
-from console.cli.common.settings import PATH_OPTION_TYPE, UsageError, get_settings, with_common_options
+from console.cli.common.settings import EVIDENCE_OPTION, PATH_OPTION_TYPE, UsageError, get_settings, with_common_options
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
 from console.presentation.incidents import find_latest_incident
@@ -26,8 +26,9 @@ MAX_LISTED_INCIDENTS = 10
 @click.option("--at", metavar="TIME", help="The incident at this time in UTC, such as 03:10 (default: the newest).")
 @click.option("--id", "incident_id", metavar="ID", help="The incident with this id, as in `timeline --json`.")
 @click.option("--html", "as_html", is_flag=True, help="Print one self-contained HTML file instead of Markdown.")
+@EVIDENCE_OPTION
 @with_common_options
-def report(path: Path | None, at: str | None, incident_id: str | None, as_html: bool) -> None:
+def report(path: Path | None, at: str | None, incident_id: str | None, as_html: bool, with_quotes: bool) -> None:
     """Print the report of an incident: impact, cause, sequence, actions of operators, and charts.
 
     FILE is a recording that `replay` has saved; with it, no cluster is needed.
@@ -47,7 +48,9 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
     if not incidents:
         damage = [] if file else archive.recording.list_corruption_notes()
         raise UsageError(". ".join(["No incident is known, so there is no report", *damage]))
-    page = build_incident_report(archive, _select_incident(incidents, wanted, incident_id), now)
+    page = build_incident_report(
+        archive, _select_incident(incidents, wanted, incident_id), now, with_quotes=with_quotes
+    )
     echo(render_html(page) if as_html else render_markdown(page), nl=False)
 
 

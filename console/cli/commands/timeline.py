@@ -14,9 +14,10 @@ from console.cli.commands.status import open_monitor
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import Command
-from console.cli.common.settings import DurationRange, get_settings, with_common_options
+from console.cli.common.settings import EVIDENCE_OPTION, DurationRange, UsageError, get_settings, with_common_options
 from console.cli.output.history_page import lay_out_history
 from console.cli.output.page import can_show_page, get_page_width, print_page
+from console.cluster.evidence.omission import omit_quotes
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.timeline import build_timeline
 from console.cluster.incidents.tracker import IncidentTracker
@@ -49,16 +50,20 @@ from console.values.times import format_time
     metavar="DURATION",
     help="Watch the cluster for this long first (default: do not watch).",
 )
+@EVIDENCE_OPTION
 @with_common_options
-def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float | None) -> None:
+def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float | None, with_quotes: bool) -> None:
     """Show what happened: each incident with its cause and impact, and each change.
 
     Incidents come from the recording, and from what the servers remember. Changes come from the journal.
     """
+    if with_quotes and not as_markdown:
+        raise UsageError("--evidence applies to --markdown; the other formats show all that is recorded")
     file = get_settings().read_cluster_file()
     state_dir = get_settings().state_dir
     rows = read_incidents(file, state_dir, seconds)
     if as_markdown:
+        rows = rows if with_quotes else omit_quotes(rows)
         echo(render_markdown(file.table.name, rows, datetime.now(UTC), DATA_SOURCES_NOTE), nl=False)
     elif as_json:
         for row in rows:

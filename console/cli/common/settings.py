@@ -27,6 +27,9 @@ APP_NAME = "watchkeeper"
 PATH_OPTION_TYPE = click.Path(path_type=Path)
 CLUSTER_OPTION_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, else the only one, else the lab)."
 STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows)."
+EVIDENCE_OPTION = click.option(
+    "--evidence", "with_quotes", is_flag=True, help="Include text from logs and health checks; it can contain secrets."
+)
 JSON_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 JSON_LINES_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
 

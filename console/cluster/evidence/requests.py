@@ -19,6 +19,8 @@ from console.cluster.snapshot import Snapshot, SuccessState
 from console.cluster.snapshot.evidence import HeavyRequests, HostFact
 
 FACT_KIND = "requests"
+PROBE_SOURCE = "probe"
+LOG_SOURCE = "request log"
 MIN_REQUEST_COUNT = 20
 
 
@@ -51,11 +53,11 @@ def find_heavy_requests(
 
 def list_request_facts(heavy: HeavyRequests | None, snapshot: Snapshot) -> Iterator[HostFact]:
     if page := next((probe.page for probe in snapshot.probes if probe.page), None):
-        yield HostFact(kind=FACT_KIND, source="probe", text=f"the answer is {page.describe()}")
+        yield HostFact(kind=FACT_KIND, source=PROBE_SOURCE, text=f"the answer is {page.describe()}")
     if heavy:
         origin = f", mostly from {heavy.client}" if heavy.client else ""
         text = f"{heavy.request}{origin}: {heavy.percent} % of the slow or failed requests"
-        yield HostFact(kind=FACT_KIND, source="request log", text=text)
+        yield HostFact(kind=FACT_KIND, source=LOG_SOURCE, text=text)
 
 
 def _find_majority(values: Sequence[str]) -> str:

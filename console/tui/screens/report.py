@@ -22,19 +22,22 @@ CHART_LABELS_WIDTH = 29
 
 
 class ReportScreen(TextScreen, inherit_bindings=False):
-    """Shows the report and the single events, and saves the report as Markdown and HTML."""
+    """Shows the report and the single events, and saves or copies the report without quoted text."""
 
     key_scope = "report"
 
-    def __init__(self, feed: SnapshotFeed, report: IncidentReport, folder: Path) -> None:
+    def __init__(self, feed: SnapshotFeed, report: IncidentReport, saved_report: IncidentReport, folder: Path) -> None:
         at = find_detection_time(report.incident)
-        super().__init__(f"Report: {report.incident.title}", self._draw_report, feed, render_markdown(report), at)
+        super().__init__(f"Report: {report.incident.title}", self._draw_report, feed, render_markdown(saved_report), at)
         self._report = report
+        self._saved_report = saved_report
         self._folder = folder
 
     async def action_save(self) -> None:
         with show_errors(self.app):
-            self.notify(await asyncio.to_thread(save_report, self._report, self._folder), markup=False, timeout=12)
+            self.notify(
+                await asyncio.to_thread(save_report, self._saved_report, self._folder), markup=False, timeout=12
+            )
 
     def _draw_report(self, width: int) -> list[Content]:
         report = self._report
@@ -48,9 +51,11 @@ class ReportScreen(TextScreen, inherit_bindings=False):
         return [*lines, *draw_sections([Section("Events", events)] if events else [], width)]
 
 
-async def read_report(feed: SnapshotFeed, id: str) -> IncidentReport:
+async def read_report(feed: SnapshotFeed, id: str, *, with_quotes: bool = False) -> IncidentReport:
     """The report of the incident with this id. Raises OperatorError."""
     incident = next((one for one in (feed.tracker.incidents if feed.tracker else ()) if one.id == id), None)
     if incident is None:
         raise OperatorError(f"There is no incident '{id}'; the history lists all")
-    return await asyncio.to_thread(build_incident_report, feed.require_archive(), incident, feed.newest_snapshot_time)
+    return await asyncio.to_thread(
+        build_incident_report, feed.require_archive(), incident, feed.newest_snapshot_time, with_quotes=with_quotes
+    )
