@@ -16,5 +16,7 @@ from console.ports.flags import FLAGGED_STATUS as FLAGGED_STATUS
 from console.ports.flags import CheckAnswer as CheckAnswer
 from console.ports.flags import LoggedRequests as LoggedRequests
 from console.ports.flags import RequestsInFlight as RequestsInFlight
+from console.ports.key_masking import KEY_MASK as KEY_MASK
+from console.ports.key_masking import read_masking_functions as read_masking_functions
 from console.ports.protocols.reboot import Kernels as Kernels
 from console.values.reason import TUNNEL_FAILURES as TUNNEL_FAILURES

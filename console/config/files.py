@@ -8,6 +8,7 @@ from pathlib import Path
 
 from console.cluster.text import clean, parse_digits
 from console.ports.host_commands import ReadingShell
+from console.ports.key_masking import read_masking_functions
 from console.ports.protocols import Shell, ShellError
 from console.ports.protocols.written import CONFIG_LIMIT_BYTES, Unread
 from console.system.files import read_limited
@@ -15,8 +16,8 @@ from console.toml.textfile import BYTE_ORDER_MARKS, TextError, decode_text
 
 GLOB_SCRIPT = 'IFS=; for file in $1; do if [ -f "$file" ]; then printf "%s\\n" "$file"; fi; done'
 """Unquoted, `$1` is only matched against file names: nothing in it is run, and it is not split at spaces."""
-READ_CHUNK_SCRIPT = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
-"""Prints some bytes of a file, from a position that counts from 1."""
+READ_CHUNK_SCRIPT = 'exec <"$1" || exit; mask_keys | tail -c "+$2" | head -c "$3" | base64'
+"""Prints some bytes of a file, from a position that counts from 1. Private keys stay on the host."""
 CHUNK_BYTES = 180_000
 """Shells return at most 256 KiB, and base64 needs a third more."""
 COPY_FILE_HINT = "copy it to this machine, and give the path of the copy"
@@ -60,10 +61,11 @@ class RemoteFiles:
             raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_FILE_HINT}")
         if size > CONFIG_LIMIT_BYTES:
             raise Unread(f"{path} on {self.host}: {TOO_LARGE_MESSAGE}")
+        script = read_masking_functions() + READ_CHUNK_SCRIPT
         raw = bytearray()
         while len(raw) < size:
             position = str(len(raw) + 1)
-            encoded = await self._run(path, "sh", "-c", READ_CHUNK_SCRIPT, "sh", path, position, str(CHUNK_BYTES))
+            encoded = await self._run(path, "sh", "-c", script, "sh", path, position, str(CHUNK_BYTES))
             try:
                 chunk = b64decode(encoded)
             except ValueError:

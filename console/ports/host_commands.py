@@ -4,6 +4,7 @@ from asyncio import StreamReader, StreamWriter
 from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
+from console.ports.key_masking import add_key_masking
 from console.ports.protocols import Completed, Shell
 from console.values.immutable import Immutable
 
@@ -19,6 +20,8 @@ class HostCommand(Immutable, kw_only=True):
     """Empty: root."""
     calls_sudo: bool = False
     """It is a script that runs only some of its commands with sudo, such as the first one of a pipe."""
+    masks_keys: bool = False
+    """Private keys in its outputs are masked before these leave the host."""
     max_age_s: float = 0.0
     """How long the answer to a read stays valid, unless the host is changed or connected again."""
     depends_on: str = ""
@@ -29,7 +32,8 @@ class HostCommand(Immutable, kw_only=True):
     @property
     def full_argv(self) -> list[str]:
         """As it is run. With `-n`, sudo fails instead of asking for a password."""
-        return ["sudo", "-n", *self.sudo_arguments] if self.uses_sudo else list(self.argv)
+        argv = ["sudo", "-n", *self.sudo_arguments] if self.uses_sudo else list(self.argv)
+        return add_key_masking(argv) if self.masks_keys else argv
 
     @property
     def sudo_arguments(self) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
 
 from console.api import Immutable
+from console.internal_api import read_masking_functions
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.programs import KEEPALIVED, PROGRAMS, Program, list_programs
 from plugins._shared.host.scripts import load_script
@@ -17,7 +18,7 @@ from .host import LogHost
 from .jobs import Job, JobOutput
 from .journals import JournalSource
 
-DISCOVERY_SCRIPT = load_script(__file__, "discovery.sh")
+DISCOVERY_SCRIPT = read_masking_functions() + load_script(__file__, "discovery.sh")
 UNIT_PROPERTIES = ("Id", "ActiveState", "UnitFileState", "ExecStart")
 UNITS_TIMEOUT_S = 3.0
 

@@ -14,7 +14,7 @@ for main in $(printf '%s\n' $patterns | sort -u); do
   cd "$folder" || continue
   files=$main
   for _ in 1 2 3 4 5; do
-    lines=$(grep -RIhiE -D skip -e "$settings" -- $files | grep -av '^\s*;' | head -c 100000)
+    lines=$(grep -RIhiE -D skip -e "$settings" -- $files | grep -av '^\s*;' | mask_keys | head -c 100000)
     printf '%s\n' "$lines" | main=$main awk '{ print ENVIRON["main"] "\t" $0 }'
     files=$(printf %s "$lines" | tr -d "\"'" | grep -aoiE '(^|[;{}])\s*include(optional)?[[:space:]=]+[^;[:space:]]+' |
       sed 's/.*[[:space:]=]//' | sort -u)

@@ -54,7 +54,7 @@ class WebContainerService(ContainerService):
         dump = replace(test, arguments=("-T", *test.arguments[1:]))
         await self._commands.require_sudo(dump.argv)
         with override_output_limit(api.CONFIG_LIMIT_BYTES):
-            result = await self._commands.run(dump.argv, privileged=True)
+            result = await self._commands.with_masked_keys().run(dump.argv, privileged=True)
         if result.status:
             raise api.Refused(explain_failed_dump(dump.command, result))
         if TRUNCATION_MARK in result.stdout:

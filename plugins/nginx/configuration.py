@@ -76,6 +76,7 @@ class ConfigManager:
     ) -> None:
         self._host = host
         self.commands = CommandRunner(shell, deadline_s, sudo=sudo, host=host)
+        self._nginx_commands = self.commands.with_deadline(CHECK_TIMEOUT_S).with_masked_keys()
         self._program = tuple(program)
         self._reload_argv = (*program, "-s", "reload")
         self._pid_file = pid_file
@@ -239,7 +240,7 @@ class ConfigManager:
             workers = (await self.read_processes()).worker_pids
             if (test := await self._run_nginx("-t")).status:
                 return f"`nginx -t` failed: {describe_error(test)}"
-            reload = await self.commands.with_deadline(CHECK_TIMEOUT_S).send_change(self._reload_argv)
+            reload = await self._nginx_commands.send_change(self._reload_argv)
             if reload.status:
                 return f"`nginx -s reload` failed: {describe_error(reload)}"
             if await api.wait_until(partial(self._are_replaced, workers), timeout_s, holds=bool, interval_s=0.1):
@@ -255,7 +256,7 @@ class ConfigManager:
             return False
 
     def _make_file(self, path: str) -> TextFile:
-        return TextFile(self._host, self.commands.shell, path, self.commands.uses_sudo)
+        return TextFile(self._host, self.commands.shell, path, self.commands.uses_sudo, masks_keys=True)
 
     async def _make_ctime_command(self, files: Iterable[str]) -> SudoCommand:
         """It prints the times of the inodes: a file that was moved here keeps the time at which it was written."""
@@ -294,7 +295,7 @@ class ConfigManager:
         raise ReadError(explain_failed_dump("`nginx -T`", dump))
 
     async def _run_nginx(self, *options: str) -> api.Completed:
-        return await self.commands.with_deadline(CHECK_TIMEOUT_S).run((*self._program, *options), privileged=True)
+        return await self._nginx_commands.run((*self._program, *options), privileged=True)
 
 
 def describe_files_pending_reload(files: Sequence[str]) -> str:

@@ -68,7 +68,7 @@ class UnitConfigurationTest:
         argv = await self._find_allowed_argv()
         if argv is None:
             return await self._run_without_sudo()
-        verdict = await self._judge(await self._sudo.run(argv, privileged=True), has_user=True)
+        verdict = await self._judge(await self._sudo.with_masked_keys().run(argv, privileged=True), has_user=True)
         if verdict.is_passed is False and await self._may_use_variables():
             repeated = await self._run_without_sudo()
             detail = f"sudo cannot pass the environment variables of {self._unit}; without them it is {verdict.detail}"
@@ -151,7 +151,8 @@ class UnitConfigurationTest:
         variables = self._environment.variables.items()
         exports = [f"export {name}={shlex.quote(value)}\n" for name, value in variables if name.isidentifier()]
         script = f'{"".join(exports)}PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin\nexec "$@" </dev/null\n'
-        result = await self._commands.run(["sh", "-s", "--", *switch, *self._prefix, *self._argv], stdin=script)
+        argv = ["sh", "-s", "--", *switch, *self._prefix, *self._argv]
+        result = await self._commands.with_masked_keys().run(argv, stdin=script)
         verdict = await self._judge(result, has_user=login in ("root", self.start.user))
         unreadable = self._environment.unreadable_file
         if verdict.is_passed is False and unreadable and await self._may_use_variables():

@@ -23,12 +23,17 @@ NEWER_FILES_SCRIPT = load_script(__file__, "newer_files.sh")
 FIND_CHANGEABLE_SCRIPT = LIST_CHANGEABLE_FUNCTION + load_script(__file__, "find_changeable.sh")
 
 
+async def search_files(commands: CommandRunner, files: Sequence[str], pattern: str) -> str:
+    """The lines that match an extended regular expression, as far as this user may read them. Raises ReadError."""
+    return (await commands.with_masked_keys().run(["sh", "-c", SEARCH_SCRIPT, "sh", pattern, *files])).stdout
+
+
 async def list_loaded_files(commands: CommandRunner, files: Sequence[str], include_folder: str) -> list[str]:
     """These files and what they include, with wildcards, as far as this user may read them. Raises ReadError."""
     found = list(files)
     for _ in range(MAX_INCLUDE_DEPTH):
-        output = await commands.run(["sh", "-c", SEARCH_SCRIPT, "sh", f"{DIRECTIVES}|extension", *files])
-        lines = [line for line in output.stdout.splitlines() if not line.lstrip().startswith(("#", ";"))]
+        output = await search_files(commands, files, f"{DIRECTIVES}|extension")
+        lines = [line for line in output.splitlines() if not line.lstrip().startswith(("#", ";"))]
         named = {join(include_folder, "".join(path)) for line in lines for path in DIRECTIVE_PATTERN.findall(line)}
         files = sorted(named.difference(found))
         if not files:
@@ -41,7 +46,7 @@ async def read_matching_lines(commands: CommandRunner, files: Sequence[str], pat
     """The lines of each file that match an extended regular expression, with one command. Raises ReadError."""
     script = 'IFS=; pattern=$1; shift; LC_ALL=C grep -RnIiE -- "$pattern" /dev/null $@'
     with override_output_limit(api.CONFIG_LIMIT_BYTES):
-        result = await commands.run(["sh", "-c", script, "sh", pattern, *files])
+        result = await commands.with_masked_keys().run(["sh", "-c", script, "sh", pattern, *files])
     if closed := re.search(r"grep: (.+): Permission denied", result.stderr):
         raise ReadError(f"this user cannot read {api.clean(closed[1])}")
     if TRUNCATION_MARK in result.stdout:

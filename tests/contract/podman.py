@@ -13,6 +13,7 @@ import psutil
 import pytest
 
 from console.ports.protocols import Completed, Shell, ShellError
+from tests.plugins.support.inline_keys import remove_key_masking
 
 NAME = "app1"
 BUSYBOX = Path("/bin/busybox")
@@ -34,7 +35,8 @@ class PodmanHost:
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
         if self.version and list(argv) == ["podman", "--version"]:
             return Completed(status=0, stdout=f"podman version {self.version}\n", stderr="")
-        words = ["podman", *self._options, *argv[1:]] if argv[0] == "podman" else argv
+        program, *arguments = command = remove_key_masking(argv)
+        words = [*argv[: -len(command)], program, *(self._options if program == "podman" else ()), *arguments]
         process = await asyncio.create_subprocess_exec("timeout", f"{timeout_s:g}", *words, stdout=-1, stderr=-1)
         stdout, stderr = await process.communicate()
         return Completed(status=process.returncode or 0, stdout=stdout.decode(), stderr=stderr.decode())

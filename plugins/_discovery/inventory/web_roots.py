@@ -11,7 +11,7 @@ from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import APACHE, NGINX
 from plugins._shared.host.services import DEADLINE_S, Service
 from plugins.systemd.configuration_check import prepare_test
-from plugins.systemd.loaded_files import SEARCH_SCRIPT
+from plugins.systemd.loaded_files import search_files
 
 LINE_PATTERN = r"(^|[{};])\s*(Document)?root\s"
 """For grep. Other lines may have secrets, and stay on the host."""
@@ -25,8 +25,7 @@ async def list_web_roots(shell: api.Shell, services: Sequence[Service]) -> list[
     for service in filter(_is_web_server_unit, services):
         with suppress(ReadError):  # the usual folders remain
             if test := await prepare_test(commands, service.name):
-                found = await commands.run(["sh", "-c", SEARCH_SCRIPT, "sh", LINE_PATTERN, *await test.list_files()])
-                roots += _parse_roots(found.stdout)
+                roots += _parse_roots(await search_files(commands, await test.list_files(), LINE_PATTERN))
     return list(dict.fromkeys(roots))
 
 

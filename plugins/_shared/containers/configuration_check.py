@@ -75,7 +75,7 @@ class ContainerTest(api.Immutable, kw_only=True):
         replaced = [
             path for path in REPLACED_MOUNT_PATTERN.findall(mounts.stdout) if not path.startswith(TIME_ZONE_PATHS)
         ]
-        result = await commands.with_deadline(TIMEOUT_S).run(self.argv, privileged=True)
+        result = await commands.with_deadline(TIMEOUT_S).with_masked_keys().run(self.argv, privileged=True)
         if result.status:
             return await self._judge_failure(commands, result, replaced)
         if replaced:

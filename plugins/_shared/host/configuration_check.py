@@ -36,7 +36,7 @@ async def run_configuration_test(
     """The verdict and the output; sudo is used only if it allows the command. Raises ReadError."""
     commands = commands.with_deadline(TIMEOUT_S)
     sudo = commands.uses_sudo and await commands.is_allowed_by_sudo(argv)
-    result = await commands.run(argv, privileged=sudo)
+    result = await commands.with_masked_keys().run(argv, privileged=sudo)
     lacks_root = bool(result.status) and not sudo and (await commands.run(["id", "-u"])).stdout.strip() != "0"
     return await judge_result(commands, program, argv, result, error_pattern, "root" if lacks_root else ""), result
 

@@ -62,6 +62,7 @@ class CommandRunner:
         self._deadline_s = deadline_s
         self.uses_sudo = sudo
         self._sudo_user = ""
+        self._masks_keys = False
         self._watched_paths: tuple[str, ...] = ()
 
     def as_user(self, user: str) -> Self:
@@ -74,6 +75,12 @@ class CommandRunner:
     def with_deadline(self, deadline_s: float) -> Self:
         runner = copy(self)
         runner._deadline_s = deadline_s
+        return runner
+
+    def with_masked_keys(self) -> Self:
+        """For commands that can print a configuration or its errors, which may contain a private key."""
+        runner = copy(self)
+        runner._masks_keys = True
         return runner
 
     def with_watched_file(self, path: str) -> Self:
@@ -148,12 +155,13 @@ class CommandRunner:
             timeout_s=self._deadline_s,
             uses_sudo=privileged and self.uses_sudo,
             sudo_user=self._sudo_user if privileged else "",
+            masks_keys=self._masks_keys,
             watched_paths=self._watched_paths,
         )
 
     def format_command(self, argv: Sequence[str]) -> str:
         """The command as typed into a shell."""
-        return shlex.join(self.make_command(argv).full_argv)
+        return shlex.join(_get_typed_argv(self.make_command(argv)))
 
     async def can_pass_spaces(self) -> bool:
         """Whether an argument of a privileged command may contain a space; sudo-rs has no rule for it.
@@ -229,7 +237,7 @@ class CommandRunner:
         if sudo.DENIAL_PATTERN.search(result.stderr):
             return await self._describe_denial(command.argv)
         if result.status == 127 or "command not found" in result.stderr:
-            return f"{command.full_argv[0]} is not installed on {self.host_label} ({message})"
+            return f"{_get_typed_argv(command)[0]} is not installed on {self.host_label} ({message})"
         return message
 
     async def _describe_denial(self, argv: Sequence[str], suffix: str = "", pattern: str = "") -> str:
@@ -272,6 +280,10 @@ class CommandRunner:
         if result.status and stderr.rstrip().endswith(sudo.TERMINAL_ERROR):
             stderr = f"{stderr.rstrip()}; add to sudoers: `{await sudo.make_terminal_line(self)}`"
         return replace(result, stderr=stderr)
+
+
+def _get_typed_argv(command: HostCommand) -> list[str]:
+    return replace(command, masks_keys=False).full_argv
 
 
 def make_node_runner(context: Context, deadline_s: float, *, host: str = "", sudo: bool = False) -> CommandRunner:

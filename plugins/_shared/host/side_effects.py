@@ -54,9 +54,9 @@ async def describe_side_effect(
     `find_host_path` translates the paths in them; it returns nothing for one that is not mounted.
     """
     argv = ["sh", "-c", SEARCH_SCRIPT, "sh", *files]
-    result = await commands.run(argv)
+    result = await commands.with_masked_keys().run(argv)
     if CLOSED_PATTERN.search(result.stderr) and commands.uses_sudo and await commands.is_allowed_by_sudo(argv):
-        result = await commands.run(argv, privileged=True)
+        result = await commands.with_masked_keys().run(argv, privileged=True)
     unclear = CLOSED_PATTERN.findall(result.stderr)
     name_by_output = {}
     file_by_output = {}

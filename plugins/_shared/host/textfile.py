@@ -4,16 +4,20 @@ import difflib
 import shlex
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import PurePosixPath
 
 from console import api
+from console.internal_api import KEY_MASK
 from plugins._shared.host import sudo
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure, override_output_limit
+from plugins._shared.host.scripts import load_script
 from plugins._shared.host.sudo import SudoCommand
 
 COMMAND_TIMEOUT_S = 10.0
+REPLACE_PART_SCRIPT = load_script(__file__, "replace_part.sh")
 ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
     "lines that contain `.watchkeeper-`, only changes to the file are refused."
@@ -33,6 +37,8 @@ class TextFile(api.Immutable):
     sudo: bool = False
     has_secrets: bool = False
     """Errors do not quote its lines."""
+    masks_keys: bool = False
+    """Its private keys stay on the host: `read` returns them masked, and `replace` keeps them as they are."""
 
     @property
     def commands(self) -> CommandRunner:
@@ -75,12 +81,12 @@ class TextFile(api.Immutable):
         try:
             await self._change_sibling("cp", "-p", "--", target, new)
             await self._change_sibling("cp", "-p", "--", target, backup)
-            await self._change_sibling(*_make_write_argv(new), stdin=after)
+            await self._write(new, before, after)
             ownership = await self._choose_ownership_command()
             if await self._read_output(*ownership, new) != await self._read_output(*ownership, target):
                 fix = "set `sudo = true`"
                 raise api.Refused(f"the new {target} on {self.host} would have a different owner or mode: {fix}")
-            if await TextFile(self.host, self.shell, new, self.sudo).read() != after:
+            if await TextFile(self.host, self.shell, new, self.sudo, masks_keys=self.masks_keys).read() != after:
                 raise api.Refused(f"{new} on {self.host} differs from what was written: check for a full disk")
             if validate and (reason := await validate(new)):
                 raise api.Refused(reason)
@@ -124,6 +130,26 @@ class TextFile(api.Immutable):
         note = ROOT_ACCESS_NOTE.format(path=self.path)
         return [SudoCommand(command, note=note, checks_paths=False) for command in commands]
 
+    async def _write(self, new: str, before: str, after: str) -> None:
+        """If a key is masked, only the changed part is sent, and the host copies the rest. Raises Refused."""
+        if KEY_MASK not in before:
+            await self._change_sibling(*_make_write_argv(new), stdin=after)
+            return
+        head = _find_common_start(before, after)
+        tail = _find_common_start(before.removeprefix(head)[::-1], after.removeprefix(head)[::-1])[::-1]
+        removed, added = (text.removeprefix(head).removesuffix(tail) for text in (before, after))
+        if KEY_MASK in removed + added:
+            fix = "move the key into a file of its own"
+            raise api.Refused(f"cannot edit {self.path} on {self.host}: the changed part has a private key; {fix}")
+        sizes = (str(len(text.encode())) for text in (head, tail))
+        prefix = "sudo -n" if self.sudo else ""
+        argv = ("sh", "-c", REPLACE_PART_SCRIPT, "sh", prefix, self.path, *sizes, added, *_make_write_argv(new))
+        command = api.HostCommand(argv=argv, timeout_s=COMMAND_TIMEOUT_S, calls_sudo=self.sudo)
+        try:
+            self.commands.get_output(await api.send_change(self.shell, command))
+        except api.ShellError as problem:  # the file itself stays as it is
+            raise api.Refused(str(problem)) from None
+
     async def _find_sudo_problem(self, target: str) -> str:
         denied = await sudo.find_denied_command(self.commands, await self._list_write_commands(target))
         if not denied:
@@ -166,11 +192,12 @@ class TextFile(api.Immutable):
 
     async def _run_read(self, argv: Sequence[str]) -> api.Completed:
         """With sudo only if it fails without. Raises Refused."""
-        result = await self.commands.run(argv)
+        commands = self.commands.with_masked_keys() if self.masks_keys and argv[0] == "cat" else self.commands
+        result = await commands.run(argv)
         if not (result.status and self.sudo):
             return result
-        is_plain_read = argv in _list_read_commands(self.path)  # the others also depend on the links to the file
-        commands = self.commands.with_watched_file(self.path) if is_plain_read else self.commands
+        if argv in _list_read_commands(self.path):  # the others also depend on the links to the file
+            commands = commands.with_watched_file(self.path)
         return await commands.run(argv, privileged=True)
 
     async def _change_sibling(self, *argv: str, stdin: str = "") -> None:
@@ -188,6 +215,11 @@ def _list_read_commands(path: str) -> list[tuple[str, ...]]:
 def _make_write_argv(path: str) -> tuple[str, ...]:
     """The command that writes its input to an existing file and flushes it to disk."""
     return ("dd", f"of={path}", "conv=fsync", "status=none")
+
+
+def _find_common_start(first: str, second: str) -> str:
+    equal_pairs = takewhile(lambda pair: pair[0] == pair[1], zip(first, second, strict=False))
+    return "".join(character for character, _ in equal_pairs)
 
 
 def _make_sibling_paths(target: str) -> list[str]:

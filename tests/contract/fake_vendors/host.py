@@ -4,6 +4,7 @@ from asyncio import StreamReader, StreamWriter
 from collections.abc import Callable, Mapping, Sequence
 
 from console.ports.protocols import Completed, Shell, ShellError
+from tests.plugins.support.inline_keys import remove_key_masking
 
 MEMINFO = "MemTotal:        8000000 kB\nMemFree:  100 kB\n"
 GIB = 2**30
@@ -28,6 +29,7 @@ class ReplayHost:
         return self
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
+        argv = remove_key_masking(argv)
         self.ran.append(list(argv))
         program = self._programs.get(argv[0])
         if program is None:

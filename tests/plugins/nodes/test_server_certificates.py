@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import subprocess
 from collections.abc import Sequence
 from pathlib import Path
@@ -18,6 +19,7 @@ from tests.contract.fake_vendors.host import said
 from tests.contract.nodes import made
 from tests.live.sites.processes import free_port
 from tests.plugins.nodes.real_units import APACHE, NGINX, SITE_FILE, format_command, open_host
+from tests.plugins.support.inline_keys import make_key, remove_key_masking
 from tests.plugins.support.site_certificates import MESSAGE_BY_DEFECT, Issuer
 from tests.plugins.test_site_certificates import NAME, format_server
 
@@ -35,9 +37,12 @@ def format_host(name: str, file: str, line: str = "") -> str:
     return f"<IfModule mod_ssl.c>\n<VirtualHost *:PORT>\n{settings}\n</VirtualHost>\n</IfModule>\n"
 
 
+INLINE_KEY = make_key()
 OTHER_HOST = format_host("wiki.other.test", "other.pem")
 SITES = {
-    "nginx": format_server("wiki.other.test", "other.pem") + format_server(NAME, "site.pem"),
+    "nginx": format_server("wiki.other.test", "other.pem")
+    + format_server(NAME, "site.pem")
+    + f'map $host $key {{ default "{INLINE_KEY}"; }}\n',
     "apache": OTHER_HOST + format_host(NAME, "site.pem"),
 }
 
@@ -72,11 +77,12 @@ class Server:
             network = {"Ports": {f"{self.port}/tcp": [{"HostPort": "8443"}]}}
             start = {"Path": self.command[0], "Args": self.command[1:], "State": {}, "HostConfig": {}}
             return said(json.dumps({**start, "Mounts": self.mounts, "NetworkSettings": network}))
-        if argv[0] == "docker":
-            result = await LocalShell().run(argv[3:], **options)
+        if (command := remove_key_masking(argv))[0] == "docker":
+            result = await LocalShell().run([*argv[: -len(command)], *command[3:]], **options)
+            assert INLINE_KEY.splitlines()[1] not in result.stdout + result.stderr
             return said(result.stdout.replace(str(self.folder), "/server"), status=result.status, stderr=result.stderr)
         result = await LocalShell().run(argv, **options)
-        assert "PRIVATE KEY" not in result.stdout
+        assert not re.search(r"PRIVATE KEY-----\s*\w", result.stdout)
         return result
 
     async def read(self, plugin: str = "systemd") -> api.OfferedCertificate:

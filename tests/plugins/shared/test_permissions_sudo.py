@@ -23,6 +23,7 @@ from tests.contract.fake_vendors.host import GIB, ReplayHost, said
 from tests.contract.fake_vendors.systemd import UNIT, Systemd
 from tests.contract.nginx_process import draining_nginx, nginx_process, nodes_at
 from tests.contract.nodes import made
+from tests.plugins.support.inline_keys import remove_key_masking
 from tests.plugins.support.mongod_set import free_ports
 from tests.plugins.support.sudo_rules import WITH_ROOTS, check, needs_root, needs_visudo, refused
 
@@ -141,6 +142,7 @@ class Root(LocalShell):
         self.ran: list[list[str]] = []
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
+        argv = remove_key_masking(argv)
         if argv[0] in ("cat", "stat", "readlink") and "haproxy.cfg" in argv[-1]:
             return Completed(status=1, stdout="", stderr="Permission denied")
         if argv[0] != "sudo":
