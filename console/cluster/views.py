@@ -32,6 +32,7 @@ from console.cluster.snapshot.disk import DataDiskUsage
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
+from console.cluster.snapshot.node import SizeDefinition
 from console.cluster.snapshot.past import AutomaticRestart
 from console.values.immutable import Immutable, Uncompared
 
@@ -195,9 +196,11 @@ class SizeView(Immutable, kw_only=True):
     forbidden: str = ""
     """Why the user may not change it; empty if it may, or if that is unknown."""
     notes: tuple[str, ...] = ()
-    """Sentences for the plan of a resize: what limits the size, or would end a new one."""
+    """Sentences for the plan of a resize: what limits the size."""
     irremovable_limits: tuple[str, ...] = ()
     """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
+    definition: SizeDefinition | None = None
+    """If the node is created again from a file: a resize is refused until that file has the new size."""
 
 
 class SpareView(Immutable, kw_only=True):

@@ -182,6 +182,7 @@ def _with_size(node: Node, seen: Observation[SizeView] | None, now_s: float, lim
         can_resize_live=view.live,
         max_size=view.most,
         resize_notes=view.notes,
+        size_definition=view.definition,
         irremovable_limits=view.irremovable_limits,
         resize_denial_reason=view.forbidden,
         service_memory_bytes=in_use_bytes,

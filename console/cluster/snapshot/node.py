@@ -1,5 +1,6 @@
 """The hosts."""
 
+from math import isclose
 from typing import Any
 
 from msgspec import field
@@ -43,6 +44,28 @@ def format_size(size: Size, memory_suffix: str = " of memory") -> str:
         None if size.workers is None else pluralize(size.workers, "worker"),
     )
     return ", ".join(part for part in parts if part)
+
+
+class SizeDefinition(Immutable, kw_only=True):
+    """The file from which a node is created again. A size that this file does not have is lost then."""
+
+    place: str
+    """`the service db in /srv/compose.yaml`."""
+    size: Size = Size()
+    problem: str = ""
+    """Why `size` is unknown."""
+    memory_setting: str = ""
+    """What to write there, with `{}` for the number of bytes."""
+    cpus_setting: str = ""
+
+    def list_missing_settings(self, wanted: Size) -> list[str]:
+        """What to write there so that this memory and these CPUs last."""
+        settings = []
+        if wanted.memory_bytes and wanted.memory_bytes != self.size.memory_bytes:
+            settings.append(self.memory_setting.replace("{}", str(wanted.memory_bytes)))
+        if wanted.cpus and not isclose(wanted.cpus, self.size.cpus or 0, rel_tol=1e-6):  # Compose has 32 bits for it
+            settings.append(self.cpus_setting.replace("{}", f"{wanted.cpus:g}"))
+        return settings
 
 
 class Node(Immutable, kw_only=True):
@@ -107,6 +130,7 @@ class Node(Immutable, kw_only=True):
     """A new size takes effect at once; otherwise at the next start of the service."""
     max_size: Size = Size()
     resize_notes: tuple[str, ...] = ()
+    size_definition: SizeDefinition | None = None
     irremovable_limits: tuple[str, ...] = ()
     """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
     service_memory_bytes: Uncompared[int | None] = None

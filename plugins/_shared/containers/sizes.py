@@ -6,6 +6,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from console.api import MALFORMED, Context, Permission, Refused, Size, SizeView, Use, clean
+from plugins._shared.containers.compose import DEFAULT_CPU_PERIOD_US, PROJECT_LABEL, ComposeService
 from plugins._shared.containers.service import (
     INSPECT_SUDO_NOTE,
     SYSTEMD_UNIT_LABEL,
@@ -26,10 +27,7 @@ from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
-COMPOSE_PROJECT_LABEL = "com.docker.compose.project"
 NANOCPUS_PER_CPU = 1_000_000_000
-DEFAULT_CPU_PERIOD_US = 100_000
-"""The scheduler's period in µs if the engine reports none."""
 UNLIMITED_SWAP = -1
 """In contrast, 0 means "not set"."""
 
@@ -55,6 +53,7 @@ class ContainerResizer:
         self._limits: Mapping[str, Any] = {}
         """The HostConfig of the container, as last read."""
         self._host_size = Size()
+        self._compose: ComposeService | None = None
 
     async def look(self) -> SizeView:
         """The limits of a running container, or those for the next start of a stopped one."""
@@ -69,9 +68,13 @@ class ContainerResizer:
                 usage = await self._meter.read(cgroup)
             else:
                 usage = CgroupUsage(_parse_limits(self._limits), used_memory_bytes=0)
-            notes = _list_notes(self._name, (container.get("Config") or {}).get("Labels") or {})
+            labels = _get_labels(container)
+            self._compose = (
+                ComposeService(self._commands, self.engine_command, labels) if PROJECT_LABEL in labels else None
+            )
+            definition = await self._compose.read_definition(self._host_size) if self._compose else None
             size = get_effective_size(usage.limits, self._host_size)
-            forbidden = await self._check_engine() or await self._check_sudo(size)
+            forbidden = _check_creator(self._name, labels) or await self._check_engine() or await self._check_sudo(size)
             irremovable = self._list_irremovable_limits(size)
         except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
@@ -79,7 +82,7 @@ class ContainerResizer:
             reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
         view = usage.to_view(node, self._host_size, live=live, forbidden=forbidden)
-        return replace(view, notes=notes, irremovable_limits=irremovable)
+        return replace(view, definition=definition, irremovable_limits=irremovable)
 
     async def resize(self, size: Size) -> None:
         try:
@@ -101,6 +104,7 @@ class ContainerResizer:
             size = make_example_size((await self.look()).size)
             values = f"( ({'|'.join(self.update_options)}) [0-9.,-]+)+"
             commands.append(SudoCommand(self._make_argv(size), f"update{values} {escape_regex(self._name)}"))
+            commands += await self._compose.list_sudo_commands() if self._compose else []
         return await self._commands.list_permissions(commands)
 
     async def _check_engine(self) -> str:
@@ -147,17 +151,16 @@ def get_cpu_period_us(limits: Mapping[str, Any]) -> int:
     return limits.get("CpuPeriod") or DEFAULT_CPU_PERIOD_US
 
 
-def _list_notes(name: str, labels: Mapping[str, str]) -> tuple[str, ...]:
-    """`update` changes the container, but not the file from which it is created."""
-    if COMPOSE_PROJECT_LABEL in labels:
-        creator = "Compose"
-        source = labels.get(f"{COMPOSE_PROJECT_LABEL}.config_files") or "its Compose file"
-    elif SYSTEMD_UNIT_LABEL in labels:
-        creator = "systemd"
-        source = labels[SYSTEMD_UNIT_LABEL]
-    else:
-        return ()
-    return (f"The new size is lost when {creator} creates {name} again: set it also in {clean(source)}.",)
+def _get_labels(container: Mapping[str, Any]) -> Mapping[str, str]:
+    return (container.get("Config") or {}).get("Labels") or {}
+
+
+def _check_creator(name: str, labels: Mapping[str, str]) -> str:
+    """Why a new size would be lost at the next start; empty: it stays. podman-compose sets both labels."""
+    if SYSTEMD_UNIT_LABEL not in labels or PROJECT_LABEL in labels:
+        return ""
+    setting = f'size = {{ plugin = "systemd", unit = "{clean(labels[SYSTEMD_UNIT_LABEL])}" }}'
+    return f"{name} loses a new size when systemd creates it again: set {setting} in its [[nodes]] table"
 
 
 def _parse_limits(limits: Mapping[str, Any]) -> Size:

@@ -83,10 +83,10 @@ class CommandRunner:
         runner._masks_keys = True
         return runner
 
-    def with_watched_file(self, path: str) -> Self:
-        """For reads that depend only on this file. They are repeated when it has changed, and under the lease."""
+    def with_watched_file(self, path: str, *related: str) -> Self:
+        """For reads that depend only on these files. They are repeated after a change, and under the lease."""
         runner = copy(self)
-        runner._watched_paths = (path,) if path.startswith("/") else ()
+        runner._watched_paths = (path, *related) if path.startswith("/") else ()
         return runner
 
     async def read_fact[ValueT](self, fact: Fact[ValueT]) -> ValueT:

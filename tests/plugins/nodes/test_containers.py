@@ -152,21 +152,12 @@ async def test_the_real_podman_is_refused_or_keeps_a_new_size() -> None:
         assert ("loses a new size" in (await sized.look()).forbidden) is old
 
 
-@pytest.mark.parametrize(
-    ("labels", "notes"),
-    [
-        ({}, []),
-        (
-            {"com.docker.compose.project": "a", "com.docker.compose.project.config_files": "/a/compose.yaml"},
-            ["Compose creates app1 again: set it also in /a/compose.yaml."],
-        ),
-        ({"PODMAN_SYSTEMD_UNIT": "app.service"}, ["systemd creates app1 again: set it also in app.service."]),
-    ],
-)
-async def test_a_size_that_would_be_lost_has_a_note(labels: dict[str, str], notes: list[str]) -> None:
+async def test_a_container_that_systemd_creates_is_resized_through_its_unit() -> None:
     host = Docker()
-    host.labels = labels
-    assert list((await of(host, "size").look()).notes) == [f"The new size is lost when {note}" for note in notes]
+    view = await of(host, "size").look()
+    assert (view.forbidden, view.definition) == ("", None)
+    host.labels = {"PODMAN_SYSTEMD_UNIT": "app.service"}
+    assert 'size = { plugin = "systemd", unit = "app.service" }' in (await of(host, "size").look()).forbidden
 
 
 @pytest.mark.parametrize("status", ["restarting", "initialized"], ids=["docker", "podman"])

@@ -30,6 +30,10 @@ class Wiretap:
         self._shell = shell or LocalShell()
         self._texts: list[str] = []
 
+    @property
+    def text(self) -> str:
+        return "".join(self._texts)
+
     def on(self, host: str) -> Wiretap:
         return self
 
@@ -42,6 +46,5 @@ class Wiretap:
 
     def assert_masked(self, key: str) -> None:
         """A command has printed the key, and none of its lines has arrived."""
-        text = "".join(self._texts)
-        assert KEY_MASK in text
-        assert [line for line in key.splitlines()[1:-1] if line in text] == []
+        assert KEY_MASK in self.text
+        assert [line for line in key.splitlines()[1:-1] if line in self.text] == []

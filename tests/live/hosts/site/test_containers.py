@@ -51,7 +51,7 @@ async def test_containers_are_found_compared_and_restarted(site: Site) -> None:
     assert clients.acknowledged_writes
     assert (clients.failures, clients.count_lost_writes()) == ([], 0)
 
-    # Debian 12's Podman has no `update` in its Docker API.
+    # The container has a label of Compose, but no Compose file that would keep a new size.
     resize = await alice.call("run", "resize", "app1", "--memory", "2GiB", "--reason", "a test", "--confirm", "app1")
     memory = site.lab.run("app1", "podman", "inspect", "--format={{.HostConfig.Memory}}", "passwork_php")
-    assert (resize.code, "no changes remain" in resize.text, int(memory)) == (4, True, 2**30), resize.text
+    assert (resize.code, "mem_limit:" in resize.text, int(memory)) == (3, True, 2**30), resize.text

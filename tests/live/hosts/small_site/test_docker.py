@@ -76,6 +76,11 @@ def test_a_broken_file_refuses_a_restart_and_a_restart_loop_can_be_repaired(site
     site.wait_until_healthy()
 
 
+def write_size(site: SmallSite, container: str, memory: str, cpus: str) -> None:
+    lines = rf"&\n    mem_limit: {memory}\n    cpus: {cpus}"
+    site.run("pw3", f"sed -i 's/container_name: {container}$/{lines}/' {COMPOSE_DIR}/docker-compose.yml")
+
+
 def test_a_resize_is_rolled_back_exactly(site: SmallSite) -> None:
     config = site.get_path("pw3", f"{COMPOSE_DIR}/conf/mongo/mongod.conf")
 
@@ -85,6 +90,9 @@ def test_a_resize_is_rolled_back_exactly(site: SmallSite) -> None:
 
     before = read_member()
     resize = "resize pw3-db --memory 2GiB --cpus 1"
+    assert "mem_limit:" in site.run_action(resize, REFUSED)
+    write_size(site, "passwork_mongodb", "2g", "1")
+    write_size(site, "passwork_php", "1g", "0.5")
     with Dialogue(site.alice, f"watchkeeper run {resize} --reason test --confirm pw3-db --again") as terminal:
         terminal.answer(("sudo password", SUDO_PASSWORD))
         while inspect(site, ".HostConfig.Memory", "passwork_mongodb") == {"0"}:
