@@ -40,6 +40,7 @@ def check_resize_allowed(node: Node, wanted: Size, cache: CacheChange | None = N
                 fix="correct this, or change the size by hand",
             ).mark_if_unanswered(denial)
         )
+    checks += _check_definition(node, wanted)
     return (*checks, *_check_limits(node, node.size, wanted), *_check_memory(node, node.size, wanted, cache))
 
 
@@ -137,6 +138,26 @@ def _check_size_known(node: Node) -> Check:
         expected=f"read within {MAX_SIZE_READING_AGE_S:g} s",
         fix=f"check the host of {node.name}, and its `size` in the cluster file",
     ).mark_if_unanswered(node.size_read_error)
+
+
+def _check_definition(node: Node, wanted: Size) -> Iterator[Check]:
+    """The size lasts. Otherwise a member would be created again with its old memory, but with its larger cache."""
+    definition = node.size_definition
+    if definition is None or not (missing := definition.list_missing_settings(wanted)):
+        return
+    fix = f"set {join_names(missing)} for {definition.place}"
+    if definition.problem:
+        actual = f"unknown: {definition.problem}"
+        fix = f"correct this and {fix}, or set that and create {node.name} again by hand"
+    else:
+        actual = format_size(definition.size.only(wanted))
+    yield Check(
+        name=f"size of {node.name} when it is created again",
+        ok=False,
+        actual=actual,
+        expected="the new size",
+        fix=fix,
+    ).mark_if_unanswered(definition.problem)
 
 
 def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:

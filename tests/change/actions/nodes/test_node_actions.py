@@ -18,6 +18,7 @@ from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.sizing import compute_default_cache_bytes
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot
+from console.cluster.snapshot.node import SizeDefinition
 from console.values.bytesize import ByteSize
 from console.values.freshness import MAX_OBSERVATION_AGE_S
 from tests.change.refusals import warned
@@ -362,5 +363,27 @@ def test_the_impact_of_a_member_without_a_vote_is_that_on_the_replica_set() -> N
 
 
 def test_the_notes_of_the_size_plugin_are_in_the_plan_of_a_new_size() -> None:
-    snapshot = with_node(calm(), "app2", resize_notes=("Set it also in compose.yaml.",))
-    assert "Set it also in compose.yaml." in plan(snapshot, "resize", "app2", cpus="1").notes
+    snapshot = with_node(calm(), "app2", resize_notes=("The maximum is 4 CPUs.",))
+    assert "The maximum is 4 CPUs." in plan(snapshot, "resize", "app2", cpus="1").notes
+
+
+@pytest.mark.parametrize(
+    ("written", "problem", "fixes"),
+    [
+        (Size(cpus=1, memory_bytes=7 * GIB), "", []),
+        (Size(cpus=1, memory_bytes=GIB), "", ["set `mem_limit: 7516192768` for app in compose.yaml"]),
+        (
+            Size(),
+            "no such file",
+            ["correct this and set `cpus: 1` and `mem_limit: 7516192768` for app in compose.yaml"],
+        ),
+    ],
+)
+def test_a_size_is_refused_until_the_file_that_creates_the_node_has_it(
+    written: Size, problem: str, fixes: list[str]
+) -> None:
+    settings = {"memory_setting": "`mem_limit: {}`", "cpus_setting": "`cpus: {}`"}
+    definition = SizeDefinition(place="app in compose.yaml", size=written, problem=problem, **settings)
+    made = plan(with_node(calm(), "app2", size_definition=definition), "resize", "app2", cpus="1", memory="7GiB")
+    refusals = [check for check in made.checks if not check.ok and not check.is_warning_only]
+    assert [check.fix.partition(", or ")[0] for check in refusals] == fixes
