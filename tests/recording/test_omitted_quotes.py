@@ -1,6 +1,7 @@
 """What is made for other people has no text from logs or health checks, unless the operator asks for it."""
 
 import asyncio
+import json
 import re
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -173,3 +174,18 @@ async def test_the_health_checks_mark_the_error_in_their_reason(plugin: type, st
         await check.close()
     assert ANSWERED in view.reason
     assert list_quoted(omit_quotes(view.reason)) == []
+
+
+def test_the_report_of_a_runbook_repeats_a_health_answer_only_on_request(world: World, tmp_path: Path) -> None:
+    (tmp_path / "shop.toml").write_text(cluster_file("shop"))
+    options = ["--cluster", str(tmp_path / "shop.toml"), "--state-dir", str(tmp_path), "runbook"]
+    assert (
+        CliRunner().invoke(root, [*options[:-1], "run", "maint", "app2", "--reason", "a test", "--yes"]).exit_code == 0
+    )
+    world.kill("app2")
+    words = ["run", "ready", "app2", "--reason", "a test", "--confirm", "shop", "--json"]
+    run = json.loads(CliRunner().invoke(root, [*options, *words]).stdout.splitlines()[0])["runbook_run"]
+    for report in (["report", run], ["report", run, "--html"]):
+        assert "error: (left out)" in (text := CliRunner().invoke(root, [*options, *report]).stdout.replace("\\", ""))
+        assert list_quoted(text) == []
+        assert list_quoted(CliRunner().invoke(root, [*options, *report, "--evidence"]).stdout) == [ANSWERED]

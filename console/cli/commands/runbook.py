@@ -45,9 +45,16 @@ from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
 from console.cli.common.password_prompt import confirm_new_host
-from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
+from console.cli.common.settings import (
+    EVIDENCE_OPTION,
+    JSON_LINES_OPTION,
+    UsageError,
+    get_settings,
+    with_common_options,
+)
 from console.cli.output.report_svg import render_html_report, write_screenshots
 from console.cli.output.tables import format_row, print_labelled_values, print_sections
+from console.cluster.evidence.omission import omit_quotes
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.config.locations import find_runbooks
@@ -291,8 +298,9 @@ def print_schema() -> None:
     type=click.Path(file_okay=False, path_type=Path),
     help="Also write the screenshots to this directory, as SVG.",
 )
+@EVIDENCE_OPTION
 @with_common_options
-def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
+def report_run(run_id: str, as_html: bool, folder: Path | None, with_quotes: bool) -> None:
     """Print a report of a runbook's run from the journal, as Markdown.
 
     The run of another operator is read from the replica set.
@@ -302,6 +310,8 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
     has_ended_here = any(state.is_runbook and state.outcome in ENDS_OF_ALL_STAGES for state in own)
     shared = [] if has_ended_here else read_shared_run_records(run_id, records)
     report = replace(read_report(shared or records, run_id), is_from_shared_records=bool(shared))
+    if not with_quotes:
+        report = omit_quotes(report)
     echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
     if folder:
         for path in write_screenshots(report, folder):
