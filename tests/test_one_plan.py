@@ -30,6 +30,7 @@ from tests.tui.driver import drive, make_console
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 
+READING_TIME_S = 3.0
 NAME_PATTERN = re.compile(r"[Tt]ype (\S+)")
 
 
@@ -91,6 +92,7 @@ async def use_screen(request: Request) -> str:
     async with drive(app) as pilot:
         await pilot.press(*f":{shlex.join(request.words)}", "enter")
         await pilot.until(lambda: app.screen.query("#go") and not app.screen.query_one("#go").disabled)
+        await asyncio.sleep(READING_TIME_S)
         asked = NAME_PATTERN.search(pilot.read("says-confirm"))
         if asked:
             app.screen.query_one("#field-confirm Input", Input).value = asked[1]

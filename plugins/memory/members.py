@@ -111,7 +111,8 @@ class ReplicaSetState:
     _subscribers: set[asyncio.Event] = field(default_factory=set)
 
     def kill(self, name: str) -> None:
-        """Stop a node: connections are refused."""
+        """Stop a node: connections are refused. A member forgets its freeze."""
+        self.freeze_member(name, 0)
         self._set_health(name, Health.DOWN)
 
     def pause(self, name: str) -> None:

@@ -48,11 +48,12 @@ def test_an_unsafe_stage_is_accepted_only_by_its_name(tmp_path: Path, shop: Worl
 
 
 def test_no_option_but_a_name_ends_the_hold_of_a_colleague(tmp_path: Path, shop: World) -> None:
-    assert run(tmp_path, "--operator", "Ann", "run", "maint", "app2", "--reason", "wrong key", "--yes")[0] == 0
-    code, output = run(tmp_path, "--operator", "cron", "run", "ready", "app2", "--reason", "a test", "--yes")
+    assert run(tmp_path, "run", "maint", "app2", "--reason", "wrong key", "--yes")[0] == 0
+    shop.lease_store.holds["app2"] = replace(shop.lease_store.holds["app2"], owner="ann@bastion")
+    code, output = run(tmp_path, "run", "ready", "app2", "--reason", "a test", "--yes")
     assert code == 3
     assert "warning: work of other operators on app2" in output
-    code, output = run(tmp_path, "--operator", "cron", "runbook", "run", "ready", "app2", *CONFIRMED)
+    code, output = run(tmp_path, "runbook", "run", "ready", "app2", *CONFIRMED)
     assert (code, "--accept 'ready app2'" in output) == (3, True)
     assert shop.get_admin_states("app2") == {"maint"}
 

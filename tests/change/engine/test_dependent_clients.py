@@ -25,7 +25,7 @@ EXPORT = OpenRead(collection="shop.users", duration_s=15.0, has_cursor=True, pos
 
 @pytest.mark.parametrize(
     ("action", "target", "fate"),
-    [("step-down", "db1", "writes"), ("restart", "db1", "writes"), ("stop", "db2", "requests")],
+    [("step-down", "db1", "writes"), ("restart", "db1", "requests"), ("stop", "db2", "requests")],
 )
 async def test_a_direct_client_is_named(session: Session, world: World, action: str, target: str, fate: str) -> None:
     idle = await make_plan(session, action, target)
