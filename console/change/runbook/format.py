@@ -286,7 +286,7 @@ class Runbook:
             if special := describe_special_settings(settings):
                 way_on = "For an ordinary member, run `remove-member` and `add-secondary`"
                 raise RunbookError(f"{name} is {special}, which a new member cannot get. {way_on}")
-            if values[parameter.name] == "":
+            if values.get(parameter.name, "") == "":
                 copied[parameter.name] = choose_parameters_like(settings).get(parameter.name, "")
         return copied
 

@@ -41,6 +41,7 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "default": "Default; without one, a value is required.",
         "choices": "Allowed values.",
         "required_unless": "Other parameters: a value is required unless one of them is given.",
+        "like": "A parameter for a member: if this one is empty, it gets that member's setting of the same name.",
     },
     "StageTable": {
         "name": "Short name of the stage.",
@@ -62,7 +63,7 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "without_lease": "Run the action even if the lease cannot be acquired.",
         "measure": "Measure the effect of the action on clients, and compare it with earlier results.",
         "approval": "Another user must approve the stage in their own console.",
-        "downtime": "A question asks for the consent to a planned downtime; a `maint` or `ready` is a part of it.",
+        "downtime": "A question asks for the consent to a planned downtime; `maint`, `ready` or a task is a part of it.",
         "rollback": "Manual task that reverses this one; a rollback of the run asks for it.",
     },
 }

@@ -129,6 +129,6 @@ def add_hold(world: World, **changes: Any) -> Hold:
     return world.lease_store.holds["app2"]
 
 
-async def read_plan(session: Session, action: str, target: str) -> Plan:
+async def read_plan(session: Session, action: str, target: str, **parameters: Any) -> Plan:
     await session.refresh_for_plan(action, target)
-    return await session.wait_for_plan(action, target, {})
+    return await session.wait_for_plan(action, target, parameters)

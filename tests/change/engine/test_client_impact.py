@@ -75,8 +75,8 @@ async def test_a_few_late_errors_of_a_step_down_are_in_its_result_and_in_the_nex
         vars(session.plugins.replica_set)["get_step_down_advice"] = lambda: "Set this."
         shown = session.make_plan("step-down", "")
         run = step_down(session)
-        proof = await reach(run, 1, EventKind.STEP_VERIFIED)
-        await asyncio.sleep(1.8)
+        proof = await reach(run, 2, EventKind.STEP_VERIFIED)
+        await asyncio.sleep(1.3)
         world.add_requests("app1", 1, 1)
         assert await finish(run) == "Step down db1: done"
         end = run.events[-1]

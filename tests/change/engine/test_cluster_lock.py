@@ -23,7 +23,17 @@ from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
 from tests.change.engine.altered_plans import make_step, start_steps
-from tests.change.engine.runs import NAMED, YES, finish, finished, interrupt, last, read_details, read_kinds
+from tests.change.engine.runs import (
+    NAMED,
+    YES,
+    finish,
+    finished,
+    interrupt,
+    last,
+    read_details,
+    read_kinds,
+    start_as_person,
+)
 from tests.change.memory_session import memory_session
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -110,7 +120,8 @@ async def test_a_holder_that_died_elsewhere_is_refused_in_its_time_and_told_of_a
         assert "lease held by bob@two since" in last(run)
         assert "it expires in 60 s unless it is renewed" in last(run)
         world.lease_store.advance_time(61)
-        run = session.start(session.make_plan("drain", "app2"), YES)
+        await session.refresh()
+        run = session.start(session.make_plan("drain", "app2"), replace(YES, typed_text=session.cluster))
         assert await finished(run) is Outcome.DONE
         assert "lease taken over from bob@two, who did not finish" in run.events[0].message
         assert "lease.taken_over" in read_kinds(session)
@@ -352,9 +363,11 @@ async def test_a_journal_keeps_the_fence_and_the_whole_plan(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("was_shown", [True, False])
-async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_path: Path, was_shown: bool) -> None:
-    confirmation = Confirmation("a test")
+async def test_a_run_takes_over_only_if_its_plan_has_named_the_unfinished_change(
+    tmp_path: Path, was_shown: bool
+) -> None:
     async with memory_session(tmp_path) as (session, world):
+        confirmation = Confirmation("a test", session.cluster)
         plan = session.make_plan("drain", "app2")
         world.lease_store.grant_to("bob@two")
         world.lease_store.advance_time(61)
@@ -425,7 +438,7 @@ async def test_a_takeover_records_how_far_the_previous_run_got(session: Session,
     world.lease_store.state = replace(
         world.lease_store.state, holder=world.lease_store.state.last
     )  # expired, but not released
-    await finish(session.start(session.make_plan("ready", "app2"), NAMED))
+    await finish(await start_as_person(session, "ready", "app2"))
     assert f"run {stopped}: maint app2" in read_details(session, "lease.taken_over")[0]["says"]
 
 

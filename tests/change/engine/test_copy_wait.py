@@ -77,7 +77,9 @@ async def wait_for_background(run: Run) -> Run:
 
 
 async def start_sync(session: Session, action: str = "add-secondary", target: str = "db4", **parameters: Any) -> Run:
-    return await wait_for_background(await start_as_person(session, action, target, **parameters))
+    """A new member gets a vote, so that the run has a step after its wait."""
+    vote = {"votes": 1} if action == "add-secondary" else {}
+    return await wait_for_background(await start_as_person(session, action, target, **(vote | parameters)))
 
 
 async def start_long_drain(session: Session, world: World) -> Run:

@@ -41,7 +41,7 @@ async def until(run: Run, step: int) -> None:
 async def test_a_spare_member_joins_copies_and_votes(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.sync_duration_s = 1.0
-        run = start(session, "add-secondary", "db4")
+        run = start(session, "add-secondary", "db4", votes=1)
         assert await finished(run) is Outcome.DONE, last(run)
         assert votes(world) == {"db1": 1, "db2": 1, "db3": 1, "db4": 1}
         told = [event.message for event in run.events if event.step == 2]
@@ -68,7 +68,7 @@ async def test_a_copy_that_does_not_end_is_a_question_and_undo_takes_the_member_
 async def test_the_vote_keeps_what_another_has_changed_meanwhile(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.sync_duration_s = FOREVER
-        run = start(session, "add-secondary", "db4")
+        run = start(session, "add-secondary", "db4", votes=1)
         await until(run, 2)
         world.configure(replace(line, priority=3.0) if line.address == "db1:27017" else line for line in world.config)
         world._finish_sync("db4")
@@ -100,7 +100,7 @@ async def test_a_higher_version_alone_is_no_foreign_change(tmp_path: Path) -> No
 async def test_a_removed_spare_may_join_again_with_its_data(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         for action in ("add-secondary", "remove-member", "add-secondary"):
-            run = start(session, action, "db4")
+            run = start(session, action, "db4", **({"votes": 1} if action == "add-secondary" else {}))
             assert await finished(run) is Outcome.DONE, last(run)
             await session.refresh("db4")
         assert world.spares["db4"].former
@@ -154,7 +154,7 @@ async def test_the_chosen_successor_leads_and_every_priority_is_as_before(tmp_pa
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.primary == "db3"
         assert world.config == before
-        assert [event.step for event in run.events if event.kind is EventKind.STEP_VERIFIED] == [1, 2, 3]
+        assert [event.step for event in run.events if event.kind is EventKind.STEP_VERIFIED] == [1, 2, 3, 4]
 
 
 async def test_a_step_down_that_is_refused_sets_the_priority_back(tmp_path: Path) -> None:
@@ -188,7 +188,7 @@ async def test_a_step_down_is_done_when_the_set_elects_the_chosen_member_by_itse
 
 async def test_a_former_primary_can_take_over_again_after_its_period(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        assert await finished(start(session, "step-down", "", to="db3")) is Outcome.DONE
+        assert await finished(start(session, "step-down", "", to="db3", period=60)) is Outcome.DONE
         await asyncio.sleep(world.freeze_seconds_by_member["db1"] + 30)
         run = start(session, "step-down", "", to="db1")
         assert await finished(run) is Outcome.DONE, last(run)
@@ -277,7 +277,7 @@ async def test_a_member_joins_a_lone_one_and_its_arbiter_and_votes_before_it_may
         db1, _, db3 = world.config
         world.configure((db1, replace(db3, arbiter=True, priority=0.0)))
         await session.refresh("db4")
-        run = start(session, "add-secondary", "db4")
+        run = start(session, "add-secondary", "db4", votes=1)
         assert await finished(run) is Outcome.DONE, last(run)
         assert len(run.plan.steps) == 4
         assert votes(world) == {"db1": 1, "db3": 1, "db4": 1}

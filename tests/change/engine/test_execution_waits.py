@@ -167,7 +167,7 @@ async def test_a_step_down_is_proved_by_a_higher_term_that_all_see(tmp_path: Pat
         run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is Outcome.DONE
         assert (world.primary, world.term) == ("db2", 2)
-        [proved] = [event.message for event in run.events if event.kind is EventKind.STEP_VERIFIED]
+        [proved, _] = [event.message for event in run.events if event.kind is EventKind.STEP_VERIFIED]
         assert re.fullmatch(
             r"db2 is Primary in term 2, confirmed by 3 members; this console saw no Primary for \d+ ms", proved
         )
@@ -192,6 +192,6 @@ async def test_a_lost_answer_to_a_step_down_is_judged_by_what_is_seen_and_never_
         world.drop_member_responses(applied=applied)
         run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is outcome
-        assert len(world.command_log) == 1
+        assert sum("replSetStepDown" in command for command in world.command_log) == 1
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
         assert applied or run.events[-1].message.endswith("db1 is still Primary in term 1. The Primary was not moved")

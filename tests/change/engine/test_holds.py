@@ -70,16 +70,16 @@ async def test_a_colleague_sees_a_stop_and_must_type_to_end_it(
         assert not (await ann.refresh()).holds
 
 
-@pytest.mark.parametrize(("terminal", "outcome"), [(True, Outcome.REFUSED), (False, Outcome.DONE)])
-async def test_yes_is_enough_only_without_a_terminal(
-    tmp_path: Path, set_operator: SetOperator, monkeypatch: pytest.MonkeyPatch, terminal: bool, outcome: Outcome
+@pytest.mark.parametrize("terminal", [True, False])
+async def test_yes_never_ends_the_hold_of_a_colleague(
+    tmp_path: Path, set_operator: SetOperator, monkeypatch: pytest.MonkeyPatch, terminal: bool
 ) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: terminal)
     async with memory_session(tmp_path) as (session, _):
         await run_action(session, "stop", "db3")
         set_operator("Bob")
         plan = session.make_plan("start", "db3")
-        assert await session.start(plan, confirm_from_options(plan, "nightly", True, None)).wait() is outcome
+        assert await session.start(plan, confirm_from_options(plan, "nightly", True, None)).wait() is Outcome.REFUSED
 
 
 async def test_a_stop_during_a_hold_keeps_both_reasons(tmp_path: Path, set_operator: SetOperator) -> None:

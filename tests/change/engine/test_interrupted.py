@@ -295,7 +295,8 @@ async def test_a_step_down_that_was_killed_is_done_or_sent_once_more(tmp_path: P
         id = run.records[0].run_id or ""
         assert await finished(session.resume(id, YES)) is Outcome.DONE
         assert world.term == 2
-        assert len(world.command_log) == (0 if applied else 1)
+        assert sum("replSetStepDown" in command for command in world.command_log) == (0 if applied else 1)
+        assert "replSetFreeze" in world.command_log[-1]
 
 
 async def test_a_step_down_that_happened_is_not_undone_and_says_why(tmp_path: Path) -> None:

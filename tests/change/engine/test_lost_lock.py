@@ -15,7 +15,7 @@ from console.instances.plugin_instances import PluginInstances
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
-from tests.change.engine.runs import NAMED, YES, before_each_record, finish, finished
+from tests.change.engine.runs import NAMED, YES, before_each_record, confirm_as_person, finish, finished
 from tests.change.memory_session import memory_session
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -111,7 +111,8 @@ async def test_a_rollback_that_was_stopped_is_completed_with_a_new_lease(
         for expected in (Outcome.UNKNOWN, Outcome.DONE):
             assert [left.run_id for left in session.list_unfinished_runs()] == [run.id]
             world.lease_store.advance_time(61)
-            assert await finished(session.undo(run.id, YES)) is expected
+            plan = await session.read_recovery_plan(run.id, roll_back=True)
+            assert await finished(session.undo(run.id, confirm_as_person(session, plan, run.id), plan)) is expected
         assert world.get_admin_states("app2") == {Admin.READY}
         assert session.list_unfinished_runs() == []
 

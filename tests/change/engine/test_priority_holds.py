@@ -29,7 +29,7 @@ async def test_no_priority_is_lowered_without_its_record(tmp_path: Path) -> None
     async with memory_session(tmp_path) as (session, world):
         await prefer_db1(session, world)
         message = await finish(start(session, "step-down", "db1", keep_away="yes"), Outcome.REFUSED)
-        assert ("Use `set-priority` instead" in message, world.command_log) == (True, [])
+        assert ("give `--keep-away no`" in message, world.command_log) == (True, [])
 
 
 async def test_a_priority_can_be_set_beside_the_record_of_a_newer_plugin(tmp_path: Path) -> None:

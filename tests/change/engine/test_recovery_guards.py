@@ -74,16 +74,13 @@ async def test_the_rollback_of_a_start_does_not_stop_a_load_balancer_that_has_th
         assert world.stopped_nodes == set()
 
 
-async def test_a_rollback_has_its_own_plan_and_a_script_may_restore_the_former_state(
-    session: Session, world: World
-) -> None:
+async def test_a_rollback_has_its_own_plan_and_needs_its_name(session: Session, world: World) -> None:
     run_id = await interrupt_start(session, "db3")
     plan = await session.read_recovery_plan(run_id, roll_back=True)
     assert (plan.title, plan.text_to_type) == ("Roll back start db3", "db3")
     assert [step.command for step in plan.steps] == ["db3: systemctl stop db3"]
-    unread = Confirmation("a test")
-    assert "is now graded CAUTION" in await finish(session.undo(run_id, unread), Outcome.REFUSED)
-    await finish(session.undo(run_id, SCRIPT))
+    assert "Type db3" in await finish(session.undo(run_id, SCRIPT, plan), Outcome.REFUSED)
+    await finish(session.undo(run_id, replace(SCRIPT, typed_text="db3"), plan))
     assert world.stopped_nodes == {"db3"}
     assert "db3" in world.lease_store.holds
 
@@ -138,7 +135,7 @@ async def test_a_rollback_that_returns_nothing_leaves_a_later_hold(session: Sess
 async def test_a_resumed_maint_needs_a_confirmation_of_its_present_impact(session: Session, world: World) -> None:
     run_id = await stop_after_step(session, 1, "maint", "app2")
     world.kill("app3")
-    assert "is now graded CAUTION" in await finish(session.resume(run_id, SCRIPT), Outcome.REFUSED)
+    assert "is graded CAUTION" in await finish(session.resume(run_id, SCRIPT), Outcome.REFUSED)
     await finish(session.resume(run_id, replace(SCRIPT, typed_text=session.cluster)))
 
 
@@ -182,7 +179,7 @@ async def test_a_script_does_not_stop_the_last_server_that_could_serve(session: 
     run_id = await interrupt_start(session, "app2")
     world.kill("app1")
     world.kill("app3")
-    assert "is now unsafe" in await finish(session.undo(run_id, SCRIPT), Outcome.REFUSED)
+    assert "is unsafe" in await finish(session.undo(run_id, SCRIPT), Outcome.REFUSED)
     assert world.stopped_nodes == set()
 
 

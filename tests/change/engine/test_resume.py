@@ -96,11 +96,10 @@ async def test_closing_a_run_leaves_the_lease_of_another(session: Session, world
     assert world.lease_store.state.holder.owner == "bob"
 
 
-async def test_a_rollback_that_skips_a_load_balancer_must_be_confirmed(session: Session, world: World) -> None:
+async def test_a_rollback_skips_a_load_balancer_that_is_down(session: Session, world: World) -> None:
     stopped = await interrupt(session, world)
     world.kill("lb2")
     await session.refresh()
-    assert "Type app2" in await finish(session.undo(stopped, Confirmation("a test")), Outcome.REFUSED)
     run = session.undo(stopped, NAMED)
     await finish(run)
     assert (run.events[0].kind, ": applied: " in run.events[0].message) == ("doing", True)

@@ -105,7 +105,7 @@ async def test_any_other_refused_operation_fails_although_its_proof_holds(sessio
 
 async def test_a_step_that_certainly_had_no_effect_needs_no_rollback(session: Session, world: World) -> None:
     world.drop_member_responses(applied=False)
-    [step] = session.make_plan("step-down", "db1").steps
+    [step, _] = session.make_plan("step-down", "db1").steps
     run = start_steps(session, replace(step, timeout_s=2.0), command="step-down db1")
     assert (await finish(run, Outcome.FAILED)).endswith("The Primary was not moved")
 

@@ -35,6 +35,6 @@ async def test_a_refusal_does_not_offer_it_and_its_plan_names_the_fault(tmp_path
         await run_action(session, "maint", "app3")
         await asyncio.sleep(15)
         refusal = describe_blocking_checks((await make_plan(session, "maint", "app1")).blocking_checks)
-        notes = (await make_plan(session, "ready", "app2")).notes
+        impact = (await make_plan(session, "ready", "app2")).impact
     assert ("`ready app3`" in refusal, "`ready app2`" in refusal) == (True, False)
-    assert any("has not been seen to work" in note for note in notes)
+    assert (impact.grade, "has not been seen to work" in impact.summary) == ("degraded", True)

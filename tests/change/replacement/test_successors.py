@@ -100,7 +100,7 @@ async def test_the_new_member_gets_the_priority_and_tags_of_the_old_one(
     assert (new.votes, new.priority, new.options) == (1, priority, TAGS)
 
 
-async def test_a_preferred_member_is_primary_before_it_gets_its_priority(tmp_path: Path) -> None:
+async def test_a_preferred_member_becomes_primary_by_the_run_that_adds_it(tmp_path: Path) -> None:
     """Otherwise its election would stop a later step."""
     async with open_site(tmp_path) as session:
         configure_db1(priority=2)
@@ -109,7 +109,7 @@ async def test_a_preferred_member_is_primary_before_it_gets_its_priority(tmp_pat
         await follow(session)
         changes = reversed(list_past_changes(session.journal.read_records()))
         actions = [change.action for change in changes if change.has_begun]
-    assert actions[:5] == ["remove-member", "add-secondary", "step-down", "set-priority", "add-server"]
+    assert actions[:3] == ["remove-member", "add-secondary", "add-server"]
     assert world("shop").primary == "pw4"
 
 
@@ -128,7 +128,7 @@ async def test_unknown_settings_of_a_member_are_named(tmp_path: Path) -> None:
         configure_db1()
         world("shop").configure(world("shop").config[1:])
         steps = (await make_guide(session).read_progress()).steps
-    assert "The settings of db1 are unknown" in steps[1].note
+    assert "The settings of db1 are unknown" in steps[1].obstacle
 
 
 async def test_the_reverse_of_a_removal_does_not_give_a_node_more_work(tmp_path: Path) -> None:
@@ -140,4 +140,4 @@ async def test_the_reverse_of_a_removal_does_not_give_a_node_more_work(tmp_path:
             find_action(action).find_reversal(session.make_plan(action, target), snapshot)
             for action, target in (("remove-member", "db1"), ("remove-server", "app1"))
         )
-    assert (dict(member.parameters), server) == ({"priority": 0, "tags": "rack=2,site=b"}, None)
+    assert (dict(member.parameters), server) == ({"votes": 1, "priority": 0, "tags": "rack=2,site=b"}, None)

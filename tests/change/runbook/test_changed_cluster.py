@@ -122,7 +122,7 @@ async def test_a_stage_skipped_for_a_difference_is_not_asked_about_again(tmp_pat
     async with memory_session(tmp_path) as (session, world):
         operator = Says(solved=lambda asks: Answer(choice="skip", reason="app3 is scrap"))
         run, moments = await followed(await begun(session, operator, text), dies_after(world, "2", "app3"))
-        assert (told(moments, "skipped"), run.progress.outcome) == (["4"], "done")
+        assert (told(moments, "skipped"), run.progress.outcome) == (["4"], "incomplete")
         assert session.journal
         assert (
             get_runbook_run(session.journal.read_records(), run.progress.id).last_cluster_state["servers"]["app3"]

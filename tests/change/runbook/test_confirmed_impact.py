@@ -9,7 +9,7 @@ from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion
-from console.cli.commands.runbook_run import TerminalOperator
+from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.snapshot import Admin
 from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.memory_session import memory_session
@@ -114,14 +114,13 @@ async def test_a_resumed_stage_is_asked_with_its_present_impact(tmp_path: Path, 
         assert (run.progress.outcome, world.get_admin_states("app2")) == ("done", {Admin.READY})
 
 
-async def test_the_name_of_the_cluster_in_a_script_covers_a_worse_plan(tmp_path: Path) -> None:
+async def test_the_name_of_the_cluster_in_a_script_covers_no_plan_that_becomes_worse(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
         def kill_at_the_plan(_: RunbookRun, event: RunbookEvent) -> None:
             if event.kind == "plan":
                 world.kill("app3")
 
-        script = TerminalOperator("a test", confirm_plans=True)
+        script = TerminalOperator("a test", GivenAnswers(confirms_plans=True))
         run, _ = await followed(await begun(session, script, RESTART), kill_at_the_plan)
-        assert (session.run.confirmed_plan.impact.grade, session.run.plan.impact.grade) == ("safe", "degraded")
-        assert (run.progress.outcome, session.run.confirmation.interactive) == ("done", False)
+        assert (run.progress.outcome, world.command_log) == ("stopped", [])

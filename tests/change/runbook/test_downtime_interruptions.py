@@ -10,7 +10,7 @@ from console.change.engine.run import Confirmation
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, StageQuestion
-from console.cli.commands.runbook_run import TerminalOperator
+from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.routing.downtime import is_in_downtime
 from console.presentation.card import present_card
 from console.session import Session
@@ -177,7 +177,7 @@ async def test_a_rollback_does_not_take_out_the_only_server_with_the_old_consent
     assert list_ready_servers() == ["app1"]
     serving = []
     async with open_site(tmp_path) as later:
-        resumed = await RunbookRun.resume(later, Terminal("back", confirm_plans=True), run.progress.id)
+        resumed = await RunbookRun.resume(later, Terminal("back", GivenAnswers(confirms_plans=True)), run.progress.id)
         resumed.roll_back("ann")
         _, events = await followed(resumed, lambda *_: serving.append(list_ready_servers()))
     assert all(serving), (questions, events[-1].message, list_ready_servers())
@@ -251,7 +251,7 @@ async def test_the_mark_ends_with_a_run_whose_failed_return_was_skipped(tmp_path
     async with open_site(tmp_path) as session, TaskOwner() as tasks:
         tasks.repeat("sending requests", send_requests, 0.5)
         run, events = await followed(await start_runbook(session, Says(do_manual_work, skip), UPDATE))
-        assert (run.progress.outcome, list_ready_servers()) == ("done", ["app1", "app2"]), events[-1].message
+        assert (run.progress.outcome, list_ready_servers()) == ("incomplete", ["app1", "app2"]), events[-1].message
         plan = await read_plan(session, "reload", "lb2")
         card = present_card(await session.refresh()).texts
     assert not any(hold.is_downtime for hold in shop.lease_store.holds.values()), (plan.impact.summary, card)

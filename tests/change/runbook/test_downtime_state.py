@@ -8,7 +8,7 @@ import pytest
 from console.api import Admin
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
-from console.cli.commands.runbook_run import TerminalOperator
+from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.routing.downtime import is_in_downtime
 from console.presentation.card import present_card
@@ -70,7 +70,7 @@ async def finish_update_without_app3(session: Session) -> None:
 
     operator = Says(skip_app3, lambda _: Answer(choice="skip", reason="app3 returns later"))
     run, events = await followed(await start_runbook(session, operator, UPDATE))
-    assert (run.progress.outcome, list_ready_servers()) == ("done", ["app1", "app2"]), events[-1].message
+    assert (run.progress.outcome, list_ready_servers()) == ("incomplete", ["app1", "app2"]), events[-1].message
 
 
 @pytest.mark.parametrize("way", ["runbook", "ready", "socket", "socket and out again", "new server"])
@@ -243,7 +243,9 @@ async def test_a_resume_after_the_end_of_the_downtime_does_not_stop_the_site(
         run, _ = await run_until(session, label)
         await return_by_hand(session, *SERVERS)
     async with open_site(tmp_path) as later:
-        await followed(await RunbookRun.resume(later, Terminal("version 7.2", confirm_plans=True), run.progress.id))
+        await followed(
+            await RunbookRun.resume(later, Terminal("version 7.2", GivenAnswers(confirms_plans=True)), run.progress.id)
+        )
     assert (questions, list_ready_servers()) == ([first_question], SERVERS)
 
 

@@ -62,10 +62,10 @@ async def test_a_skipped_stage_has_its_reason_in_the_journal(tmp_path: Path) -> 
     async with memory_session(tmp_path) as (session, _):
         run, moments = await gone(session, Says(lambda task: "it is away" if task.key == "2/app3/1" else True))
         assert told(moments, "skipped") == ["2/app3/1"], "a stage without a change needs no confirmation"
-        assert run.progress.outcome == "done"
+        assert run.progress.outcome == "incomplete"
         assert session.journal
         [again] = list_runbook_runs(session.journal.read_records())
-        assert (again.stage_outcomes["2/app3/1"], again.outcome) == ("skipped", "done")
+        assert (again.stage_outcomes["2/app3/1"], again.outcome) == ("skipped", "incomplete")
 
 
 async def test_a_changed_cluster_stops_the_run_with_the_difference(tmp_path: Path) -> None:
@@ -79,7 +79,8 @@ async def test_a_changed_cluster_stops_the_run_with_the_difference(tmp_path: Pat
 
         _, moments = await gone(session, Says(two_die))
         [says] = told(moments, "stopped")
-        assert "out app2: other servers in service in every backend of app2: 0" in says
+        assert "out app2: the cluster has changed since the previous stage: " in says
+        assert "app1" in says
 
 
 async def test_another_console_resumes_after_the_first_was_killed(tmp_path: Path) -> None:

@@ -201,12 +201,14 @@ def make_state_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ..
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """Once the chosen member is Primary, only the checks for restoring its priority; before, those of a new plan."""
+    """Those of a new plan until the successor is Primary; then only those for restoring the priority of a chosen one."""
     primary = snapshot.replica_set.primary
     chosen = str(plan.parameters.get("to", ""))
     if primary and chosen in (primary.name, primary.address):
         return members.check_reconfig(snapshot.replica_set)
-    return make_plan(snapshot, plan.target, plan.parameters).checks
+    if primary and not chosen and primary.name != plan.target:
+        return (members.check_operator_privileges(snapshot.replica_set),)
+    return ACTION.make_plan(snapshot, plan.target, plan.parameters).checks
 
 
 def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
