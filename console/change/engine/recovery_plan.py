@@ -13,7 +13,7 @@ from console.change.operations.pools.unreachable_balancers import (
 )
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.judgement import judge_operations
-from console.change.planning.planner import add_commands
+from console.change.planning.planner import add_commands, check_lease_takeover
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
 from console.change.values.plan import Check, Plan, Step, merge_checks
@@ -45,7 +45,10 @@ def judge_recovery(
     left_out = [
         balancer for balancer in find_unreachable_balancers(snapshot) if balancer.name in plan.unreachable_balancers
     ]
-    return replace(judged, checks=tuple(merge_checks(judged.checks, map(warn_of_unreachable_balancer, left_out))))
+    warnings = [*map(warn_of_unreachable_balancer, left_out)]
+    if snapshot.expired_lease:
+        warnings.append(check_lease_takeover(snapshot.expired_lease))
+    return replace(judged, checks=tuple(merge_checks(judged.checks, warnings)))
 
 
 def _judge_resume(

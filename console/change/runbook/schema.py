@@ -63,7 +63,7 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "without_lease": "Run the action even if the lease cannot be acquired.",
         "measure": "Measure the effect of the action on clients, and compare it with earlier results.",
         "approval": "Another user must approve the stage in their own console.",
-        "downtime": "A question asks for the consent to a planned downtime; `maint`, `ready` or a task is a part of it.",
+        "downtime": "A question asks for consent to a planned downtime; `maint`, `ready` or a task is part of it.",
         "rollback": "Manual task that reverses this one; a rollback of the run asks for it.",
     },
 }

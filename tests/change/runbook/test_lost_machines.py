@@ -57,7 +57,7 @@ async def test_replace_member_takes_a_host_that_is_not_in_the_cluster_file(tmp_p
         WORLDS_BY_NAME["growing"].kill("db3")
         runbook = load_runbook("replace-member", tmp_path)
         given = {"failed": "db3", "prepared": "db4=db4", "tags": "site=b"}
-        values = await propose_new_hosts(runbook, given, session.reloader.propose_node)
+        values = await propose_new_hosts(runbook, runbook.resolve_values(given), session.reloader.propose_node)
         runbook.check_node_names(values, await session.refresh())
         run, _ = await followed(await RunbookRun.start(session, AgreeingOperator(), runbook, values, "x"))
         assert run.progress.result.is_completed

@@ -201,7 +201,7 @@ def make_state_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ..
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """Those of a new plan until the successor is Primary; then only those for restoring the priority of a chosen one."""
+    """Those of a new plan until the successor is Primary; then only those for restoring its priority."""
     primary = snapshot.replica_set.primary
     chosen = str(plan.parameters.get("to", ""))
     if primary and chosen in (primary.name, primary.address):

@@ -20,7 +20,10 @@ CONNECT_TIMEOUT_S = 0.9
 class Arrivals:
     """Runs in a thread during a `with` block."""
 
-    def __init__(self, site: Site, interval_s: float = INTERVAL_S, tls: ssl.SSLContext = ANY_CERTIFICATE) -> None:
+    def __init__(
+        self, site: Site, interval_s: float = INTERVAL_S, tls: ssl.SSLContext = ANY_CERTIFICATE, cookie: str = ""
+    ) -> None:
+        self._request = f"GET /name HTTP/1.0\r\n{f'Cookie: {cookie}\r\n' if cookie else ''}\r\n".encode()
         self._interval_s = interval_s
         self._tls = tls
         self.answers: list[tuple[float, str]] = []
@@ -61,7 +64,7 @@ class Arrivals:
             with ExitStack() as stack:
                 stack.callback(writer.transport.abort)  # closing TLS would outlast the event loop
                 await writer.start_tls(self._tls, server_hostname=HOST_NAME, ssl_handshake_timeout=5)
-                writer.write(b"GET /name HTTP/1.0\r\n\r\n")
+                writer.write(self._request)
                 answer = (await asyncio.wait_for(reader.read(), 5)).decode()
             if answer.startswith("HTTP/1.1 200"):
                 self.answers.append((began_s, answer.rpartition("\n")[2]))

@@ -65,7 +65,7 @@ http {{
 """
 
 
-def make_package_files(layout: Layout, host: Host) -> dict[str, str]:
+def make_package_files(layout: Layout, host: Host, port: int = 443) -> dict[str, str]:
     """Both web servers have a certificate of the site's authority; only one server has the background tasks."""
     tasks = {"/etc/cron.d/passwork": format_cron_line("/var/www")} if host is TASK_SERVER else {}
     return {
@@ -74,7 +74,7 @@ def make_package_files(layout: Layout, host: Host) -> dict[str, str]:
         CERTIFICATE_PATH: layout.secret(f"{host.name}.pem"),
         f"/etc/systemd/system/{PHP_UNIT}.service.d/size.conf": "[Service]\nMemoryMax=1G\n",
         "/etc/nginx/nginx.conf": base.read_file("/etc/nginx/nginx.conf"),
-        "/etc/nginx/sites-available/default": _format_nginx_server("/var/www", CERTIFICATE_PATH),
+        "/etc/nginx/sites-available/default": _format_nginx_server("/var/www", CERTIFICATE_PATH, port),
         "/etc/apache2/ports.conf": f"ServerName {HOST_NAME}\nListen 443\n",
         "/etc/apache2/sites-available/000-default.conf": f"""\
 <VirtualHost *:443>
@@ -141,10 +141,10 @@ http {{
 """
 
 
-def _format_nginx_server(code: str, certificate: str) -> str:
+def _format_nginx_server(code: str, certificate: str, port: int = 443) -> str:
     return f"""\
 server {{
-    listen 443 ssl;
+    listen {port} ssl;
     ssl_certificate {certificate};
     ssl_certificate_key {certificate};
     root {code}/public;
