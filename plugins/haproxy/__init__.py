@@ -43,8 +43,8 @@ CONFIG_RETRY_INTERVAL_S = 5.0
 SHOW_STATE_COMMAND = "show info; show servers state; show stat -1 7 -1"
 """One connection for the whole state; of the statistics, frontends (1), backends (2) and servers (4)."""
 PERSIST_NOTE = (
-    "For `--persist`, set `sudo = true` in [[balancers]] unless this user may write haproxy.cfg, and repeat this "
-    "command: it then prints the sudo rules."
+    "Weights, added and removed servers last only if this user may write haproxy.cfg. Otherwise set `sudo = true` in "
+    "[[balancers]], and repeat this command: it then prints the sudo rules."
 )
 READ_ONLY_REASON = api.Reason(
     "the stats socket does not have admin level", fix="add `level admin` to the `stats socket` line", separator=": "
@@ -62,7 +62,7 @@ class HAProxy(ServerCommands):
         backends: list[str] = []
         """The backends to manage; empty: all with servers."""
         config: str = ""
-        """Path of haproxy.cfg on the host of the socket; read for details of backends, written by `persist`."""
+        """Path of haproxy.cfg on the host of the socket; read for details, and written so that changes last."""
         checker: tuple[str, ...] = DEFAULT_CHECKER
         """The command that checks a new haproxy.cfg before it replaces the old one, and before a stop."""
         sudo: bool = False
@@ -149,15 +149,28 @@ class HAProxy(ServerCommands):
         except CommandNotSentError as problem:
             cause = await self._stop_detector.explain_failure(problem)
             reason = str(cause)
+            pools: tuple[api.Backend, ...] = ()
             if cause.health is api.Health.DOWN:
                 await self._refresh_files()
                 reason = f"{reason}; {hint}" if (hint := self._state_files.explain_failed_start()) else reason
-            return api.BalancerView(balancer=self._name, health=cause.health, reason=reason)
+                pools = tuple(map(self._describe_stopped_backend, self._list_configured_backends()))
+            return api.BalancerView(balancer=self._name, health=cause.health, reason=reason, pools=pools)
         except NoAnswerError as problem:
             reason = str(problem)
         except ParseError as problem:
             reason = f"cannot read the answer of HAProxy: {problem}"
         return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
+
+    def _list_configured_backends(self) -> list[str]:
+        names = [name for name, backend in self._config.items() if backend.addresses]
+        return [name for name in self._settings.backends or names if name in names]
+
+    def _describe_stopped_backend(self, name: str) -> api.Backend:
+        """With the lines and the saved states that the next start loads."""
+        backend = self._file.with_config_lines(self._pools.get(name, api.Backend(name=name)))
+        saved = self._state_files.list_closed_servers(name)
+        written = (replace(line, is_saved_out_of_service=line.server in saved) for line in backend.written)
+        return replace(backend, written=tuple(written))
 
     async def check_configuration(self) -> None:
         self._mark_files_outdated()
@@ -220,7 +233,7 @@ class HAProxy(ServerCommands):
         config = self._settings.config
         if use is api.Use.READ_ONLY or not (config and self._runtime.file_shell):
             return await add_script_step([socket], config, self._runtime, use)
-        sudo_rules = list(await self._file.list_permissions())
+        sudo_rules = list(await self._file.list_permissions(use))
         with suppress(api.Refused):
             reader = self._make_certificate_reader()
             further = await list_certificate_permissions(reader, config, await self._find_process_id())

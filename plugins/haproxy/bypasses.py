@@ -58,6 +58,8 @@ class _Routing:
         facts = self._config.get(entry.backend)
         if facts and "shutdown-backup-sessions" in facts.get_effective_server_options(entry.server):
             entry = replace(entry, backup_ending_rule="on-marked-up shutdown-backup-sessions")
+        if facts and "shutdown-sessions" in facts.get_effective_server_options(entry.server):
+            entry = replace(entry, maint_ends_sessions=True)
         bypasses = (*_list_rules(entry, facts), *self._list_other_backends(entry))
         effects = tuple(self._list_side_effects(entry))
         return replace(entry, bypasses=bypasses, side_effects=effects) if bypasses or effects else entry

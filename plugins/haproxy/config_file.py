@@ -8,7 +8,7 @@ from typing import Protocol
 
 from msgspec.structs import replace
 
-from console.api import Backend, Completed, LineChange, Permission, Reason, ReasonCode, Refused, Shell
+from console.api import Backend, Completed, LineChange, Permission, Reason, ReasonCode, Refused, Shell, Use
 from plugins._shared.host.configuration_check import HAPROXY_ERROR_PATTERN, find_error
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.output import describe_failure
@@ -96,7 +96,7 @@ class ConfigurationFile:
                 await file.replace(before, after, partial(self._validate, file))
                 self._accepted = after, time.monotonic()  # the proof must not wait for another dry run
 
-    async def list_permissions(self) -> tuple[Permission, ...]:
+    async def list_permissions(self, use: Use) -> tuple[Permission, ...]:
         """The lines for sudoers to write and check the file; none without sudo."""
         if self._file is None:
             return ()
@@ -105,13 +105,13 @@ class ConfigurationFile:
             further = await self._file.list_sudo_commands(make_check_argv=make_argv)
             commands += [command for command in further if command not in commands]
         return await self._file.commands.list_permissions(
-            [self._mark_if_writing(self._file, each) for each in commands]
+            [self._mark_if_writing(self._file, each, use) for each in commands]
         )
 
-    def _mark_if_writing(self, file: TextFile, command: SudoCommand) -> SudoCommand:
-        """`sudo = true` may be set only to reach the socket, which is no reason to give a team root access."""
+    def _mark_if_writing(self, file: TextFile, command: SudoCommand, use: Use) -> SudoCommand:
+        """Writing gives root access. An administrator needs it to add servers; an operator has the state file."""
         is_read = command.argv[0] in ("readlink", "stat", "cat", self._checker[0]) and file.path in command.argv
-        return replace(command, note="") if is_read else replace(command, is_opt_in=True)
+        return replace(command, note="") if is_read else replace(command, is_opt_in=use is not Use.ADMINISTRATOR)
 
     def describe_changes(self, changes: Sequence[LineChange]) -> str:
         """The changed lines and the check command, one per line."""

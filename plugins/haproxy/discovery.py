@@ -37,7 +37,7 @@ HostPort = tuple[str, int | None]
 TCP_PREFIXES = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@", "mptcp@", "mptcp4@", "mptcp6@")
 WEB_PORTS = (80, 443)
 """Ports that are taken for HTTP in `mode tcp`, too."""
-NO_CONFIG_EFFECT = "its running state is not compared with its configuration, and `--persist` is refused"
+NO_CONFIG_EFFECT = "its running state is not compared with its configuration, and a reload reverts changes"
 SectionLines = list[list[str]]
 
 
@@ -127,8 +127,9 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
     socket, notes = choose_socket(draft.sockets, files)
     if len(parts) > 1:
         draft.notes.append(f"{NO_CONFIG_EFFECT}: `config` needs a configuration in one file")
+    config = _make_config_setting(socket, parts)
     return api.WrittenBalancer(
-        settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(draft.backends)},
+        settings={"socket": socket, **config, "backends": tuple(draft.backends)},
         servers=tuple(
             replace(server, backends=tuple(draft.backends_by_server[key])) for key, server in draft.servers.items()
         ),
@@ -137,6 +138,7 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
         check_notes=tuple(sorted(draft.health_check_notes)),
         notes_by_backend=draft.notes_by_backend,
         backends_setting="backends",
+        needs_sudo=bool(config and files.host),  # so that `config roles` prints the rules for writing the file
         tcp_backends=tcp_backends,
         ca_files=tuple(dict.fromkeys(_list_ca_files(unconditional, draft))),
         frontends_by_backend=dict.fromkeys(draft.backends, ()) | draft.frontends_by_backend,
@@ -182,7 +184,7 @@ def _list_ca_files(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> It
 
 
 def _make_config_setting(socket: str, parts: Sequence[str]) -> dict[str, str]:
-    """The setting for `persist`, which needs a Unix socket and a configuration in one file."""
+    """The setting with which changes last, which needs a Unix socket and a configuration in one file."""
     return {"config": str(Path(parts[0]).absolute())} if len(parts) == 1 and not socket.startswith("tcp:") else {}
 
 

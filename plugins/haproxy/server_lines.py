@@ -14,6 +14,8 @@ from plugins.haproxy.sections import CONDITION_KEYWORDS, SECTION_KEYWORDS
 
 WORD_PATTERN = re.compile(r"""(?:\\.|"(?:\\.|[^"\\])*"|'[^']*'|[^\s#"'\\])+""")
 INDENT = "    "
+DISABLED_MARK = " # disabled by Watchkeeper"
+"""Ends a line to which a console has added `disabled`."""
 CONDITIONAL_REASON = "lines between `.if` and `.endif` must be edited by hand"
 
 
@@ -130,9 +132,18 @@ def _parse_sections(lines: Iterable[str]) -> dict[str, Section]:
 
 
 def _make_variants(server: str, line: str) -> WrittenLine:
-    ready = _remove_word(line, "disabled")
-    maint = line if "disabled" in _split_words(line) else _append_words(line, "disabled")
-    return WrittenLine(server=server, line=line, ready=ready, maint=maint, weighed=_make_weight_template(line))
+    words = _split_words(line)
+    unmarked = line.removesuffix(DISABLED_MARK)
+    is_disabled = "disabled" in words
+    return WrittenLine(
+        server=server,
+        line=line,
+        ready=_remove_word(unmarked, "disabled"),
+        maint=line if is_disabled else _append_words(unmarked, "disabled") + DISABLED_MARK,
+        weighed=_make_weight_template(line),
+        address=words[2],
+        is_disabled_by_hand=is_disabled and line == unmarked,
+    )
 
 
 def _check_storable(line: WrittenLine) -> str:

@@ -143,6 +143,12 @@ class StateFiles:
         path = self.find_own_path(backend)
         return dict(self._list_saved_states(path)).get((backend, server)) if path else None
 
+    def list_closed_servers(self, backend: str) -> set[str]:
+        """Those that a file of this console keeps out of service. It needs no running process."""
+        path = self.find_own_path(backend)
+        lines = (self._contents[path].lines or {}) if path else {}
+        return {server for (name, server), line in lines.items() if name == backend and line.admin is not Admin.READY}
+
     def explain_failed_start(self) -> str:
         """For a stopped HAProxy, whose file no action can save: what may keep it from starting, with the fix."""
         for path in self._own_files:

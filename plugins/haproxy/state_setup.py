@@ -20,8 +20,8 @@ FOLDER_NOTE = (
 )
 DEFAULTS_NOTE = "No reload is needed. If a tool such as Ansible writes haproxy.cfg, add both lines to its template."
 FOREIGN_FILE_NOTE = (
-    "HAProxy loads this site's own state file {path}, which Watchkeeper does not write. A drain lasts if the service "
-    "saves `show servers state` there before each reload and each stop."
+    "HAProxy loads this site's own state file {path}, which Watchkeeper does not write. It writes drains to "
+    "haproxy.cfg instead."
 )
 
 

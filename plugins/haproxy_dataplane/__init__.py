@@ -51,6 +51,7 @@ class DataPlane:
             present = [name for name in managed if name in stats]
             sections = {name: await self._read_section(name, stats[name]) for name in present}
             missing = [name for name in managed if name not in stats]
+            foreign_drain = model.describe_foreign_drain(stats, managed)
             return api.BalancerView(
                 balancer=self._name,
                 health=api.Health.UP,
@@ -62,7 +63,7 @@ class DataPlane:
                 writable=True,  # every user of this API may also write
                 backends=tuple(present),
                 facts=model.make_balancer_traffic(proxies, present, info),
-                pools=tuple(model.make_backend(name, section) for name, section in sections.items()),
+                pools=tuple(model.make_backend(name, section, foreign_drain) for name, section in sections.items()),
                 servers=tuple(
                     model.make_pool_member(self._name, backend, name, section)
                     for backend, section in sections.items()

@@ -1,6 +1,6 @@
 """Converts backends and servers of the Data Plane API."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from console.api import Admin, Backend, BalancerFacts, Health, Immutable, PoolMember, parse_digits
@@ -17,10 +17,6 @@ ApiObject = Mapping[str, Any]
 
 PER_SERVER_KEYS = frozenset({"name", "address", "port", "weight", "maintenance", "id", "backup", "metadata"})
 """Settings that belong to one server and are not copied to another."""
-RELOAD_NOTE = (
-    "the Data Plane API reloads HAProxy when a server is deleted or one with a health check is added: servers "
-    "that are drained in other backends become ready again."
-)
 
 
 class BackendSection(Immutable):
@@ -63,8 +59,8 @@ class BackendSection(Immutable):
         return f"`balance {algorithm}` does not allow this; roundrobin, leastconn and random do"
 
 
-def make_backend(name: str, section: BackendSection) -> Backend:
-    """The backend; a new server gets the options of the first regular server."""
+def make_backend(name: str, section: BackendSection, foreign_drain: str = "") -> Backend:
+    """The backend; a new server gets the options of the first regular server. See `describe_foreign_drain`."""
     template = next((server for server in section.configured_servers.values() if server.get("backup") != "enabled"), {})
     peer = next((server for server in section.configured_servers.values() if server is not template), None)
     server_name = str(template.get("name", ""))
@@ -75,15 +71,27 @@ def make_backend(name: str, section: BackendSection) -> Backend:
         options.append("cookie={server}")
     return Backend(
         name=name,
-        refuses_servers=section.read_only_reason,
+        refuses_servers=section.read_only_reason or foreign_drain,
         refuses_weights=section.read_only_reason,
         options=" ".join(options),
         host_pattern=make_host_pattern(server_name, host) or "{server}",
-        notes=(RELOAD_NOTE,),
         checks=section.has_checks,
         lasts=True,
+        forgets_drain=True,
         missing=tuple(server for server in section.configured_servers if server not in section.runtime_servers),
     )
+
+
+def describe_foreign_drain(stats: Mapping[str, Mapping[str, ApiObject]], managed: Collection[str]) -> str:
+    """Why no server may be added or deleted: that is a reload, which would end a drain that the console cannot see."""
+    drained = (
+        f"{backend}/{server}"
+        for backend, servers in stats.items()
+        for server, values in servers.items()
+        if backend not in managed and str(values.get("status", "")).upper() == "DRAIN"
+    )
+    name = next(drained, "")
+    return name and f"that needs a reload, which would end the drain of {name}: put it into maintenance first"
 
 
 def make_pool_member(balancer: str, backend: str, name: str, section: BackendSection) -> PoolMember:
@@ -106,6 +114,7 @@ def make_pool_member(balancer: str, backend: str, name: str, section: BackendSec
         address=f"[{host}]:{running['port']}" if ":" in host else f"{host}:{running['port']}",
         sticky=section.has_cookie and bool((config or {}).get("cookie")),
         side_effects=section.side_effects,
+        maint_ends_sessions="on-marked-down" in {**(section.config.get("default_server") or {}), **(config or {})},
         checked=checked,
         limit=_get_int(stats, "slim"),
         **read_counters(_convert_stats(SERVER_TYPE, backend, stats)),

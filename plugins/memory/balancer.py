@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Sequence
 
-from console.api import Admin, BalancerView, HealthView, LineChange, RawDocument, Refused, Unclear
+from console.api import Admin, BalancerView, Health, HealthView, LineChange, RawDocument, Refused, Unclear
 
 from .views import DRAIN_UNSUPPORTED_REASON, make_balancer_view, make_health_view
 from .world import STICKY_BY_BACKEND, Balancer, MemoryPort
@@ -104,7 +104,8 @@ class MemoryBalancer(MemoryPort):
                     balancer.config_lines[change.backend, change.server] = change.after
 
         refusal = f"the line was changed in the meantime: it is now {conflicts[0] or 'missing'}" if conflicts else ""
-        self._send(self.write_lines_command(changes), refusal or self._state.config_read_only_reason, apply)
+        refusal = refusal or self._state.config_read_only_reason
+        self._send(self.write_lines_command(changes), refusal, apply, needs_process=False)
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
         return "\n".join(f"write {change.backend}/{change.server}: {change.after or 'no line'}" for change in changes)
@@ -118,11 +119,14 @@ class MemoryBalancer(MemoryPort):
         known = (backend, server) in self._state.admin_states
         self._send(command, "" if known else "No such server.", apply)
 
-    def _send(self, command: str, refusal: str, apply: Callable[[Balancer], None]) -> None:
+    def _send(
+        self, command: str, refusal: str, apply: Callable[[Balancer], None], *, needs_process: bool = True
+    ) -> None:
         balancer = self._state
         self.world.command_log.append(f"{self.name}: {command}")
         balancer.before_command_hook(command)
-        if not self.world.is_up(self.name):
+        is_stopped = self.world.health.get(self.name) is Health.DOWN
+        if not self.world.is_up(self.name) and (needs_process or not is_stopped):
             raise Refused(f"cannot send the command to {self.name}: {make_health_view(self.world, self.name).reason}")
         if message := balancer.refusal_reason or refusal:
             raise Refused(f"{self.name}: {message}")

@@ -6,7 +6,7 @@ from console import api
 
 from .member_files import GIB
 from .members import DATA_BYTES, OPLOG_BEGINS_AT, OPLOG_WINDOW_S, to_member_address
-from .world import SERVER_OPTIONS, STICKY_BY_BACKEND, BackendServerKey, Balancer, World, parse_weight
+from .world import DISABLED_MARK, SERVER_OPTIONS, STICKY_BY_BACKEND, BackendServerKey, Balancer, World, parse_weight
 
 DRAIN_UNSUPPORTED_REASON = "drain is not supported"
 HEALTH_REASONS = {
@@ -37,9 +37,12 @@ def make_balancer_view(world: World, name: str) -> api.BalancerView:
     if name in world.silent_hosts:
         return api.BalancerView(balancer=name, health=api.Health.UNKNOWN, reason=api.describe_timeout(5))
     health, reason = _get_health(world, name)
-    if health is not api.Health.UP:
-        return api.BalancerView(balancer=name, health=health, reason=reason)
     balancer = world.balancers[name]
+    pools = tuple(_make_backend(balancer, backend) for backend in STICKY_BY_BACKEND)
+    if health is not api.Health.UP:
+        return api.BalancerView(
+            balancer=name, health=health, reason=reason, pools=pools if health is api.Health.DOWN else ()
+        )
     return api.BalancerView(
         balancer=name,
         health=api.Health.UP,
@@ -47,7 +50,7 @@ def make_balancer_view(world: World, name: str) -> api.BalancerView:
         process_id=balancer.process_id,
         writable=True,
         backends=tuple(STICKY_BY_BACKEND),
-        pools=tuple(_make_backend(balancer, backend) for backend in STICKY_BY_BACKEND),
+        pools=pools,
         servers=tuple(_make_pool_member(world, name, balancer, entry) for entry in balancer.admin_states),
     )
 
@@ -140,9 +143,17 @@ def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
 
 
 def make_line_variants(server: str, line: str) -> api.WrittenLine:
-    ready = line.removesuffix(" disabled")
+    ready = line.removesuffix(DISABLED_MARK).removesuffix(" disabled")
     template = line.replace(f" weight {parse_weight(line)}", " weight {weight}")
-    return api.WrittenLine(server=server, line=line, ready=ready, maint=f"{ready} disabled", weighed=template)
+    return api.WrittenLine(
+        server=server,
+        line=line,
+        ready=ready,
+        maint=f"{ready} disabled{DISABLED_MARK}" if line == ready else line,
+        weighed=template,
+        address=line.split()[2],
+        is_disabled_by_hand=line.endswith(" disabled"),
+    )
 
 
 def _make_pool_member(world: World, name: str, balancer: Balancer, entry: BackendServerKey) -> api.PoolMember:

@@ -21,6 +21,7 @@ SPARE_SERVERS = ("app4",)
 """Healthy servers that are not in any backend at first."""
 BALANCERS = ("lb1", "lb2")
 SERVER_OPTIONS = "check inter 500ms fall 2 rise 2"
+DISABLED_MARK = " # disabled by Watchkeeper"
 
 BackendServerKey = tuple[str, str]
 """(backend, server)."""
@@ -70,7 +71,7 @@ class Balancer:
         """Load the configuration."""
         for entry, line in self.config_lines.items():
             self.add(entry, line.split()[2], parse_weight(line))
-            self.admin_states[entry] = Admin.MAINT if line.endswith(" disabled") else Admin.READY
+            self.admin_states[entry] = Admin.MAINT if " disabled" in line else Admin.READY
             self.health_checked_servers.add(entry)
 
     def add(self, entry: BackendServerKey, address: str, weight: int) -> None:

@@ -13,6 +13,7 @@ from console.cluster.snapshot.pools import (
     AppServer,
     Backend,
     Balancer,
+    PoolChanges,
     PoolMember,
     SavedState,
     ServerPoolEntries,

@@ -10,7 +10,7 @@ from console.cluster.snapshot.evidence import Evidence
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
-from console.cluster.snapshot.pools import AppServer, Backend, Balancer
+from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolChanges
 from console.cluster.snapshot.questions import Question
 from console.cluster.snapshot.readiness import AcceptedRisk, RebootReport
 from console.cluster.snapshot.repair import Repair
@@ -157,7 +157,7 @@ class Hold(Immutable, kw_only=True):
     is_downtime: bool = False
     """It is a part of a planned downtime, in which a runbook takes all servers out."""
     is_persisted: bool = False
-    """A downtime has also disabled the server in the configuration of the load balancers: `ready` reverts that."""
+    """Stored by 0.7.0, whose downtime has disabled the server in the configuration without a mark."""
 
     @property
     def stop(self) -> PlannedStop | None:
@@ -257,6 +257,9 @@ class Snapshot(Immutable, kw_only=True):
     """Why holds, freezes and approvals are unknown, and only as last read; empty if they are known."""
     downtime_run_state: Literal["", "running", "stopped", "ended"] = ""
     """Of the runbook that has begun a planned downtime; empty if there is none, or if that is unknown."""
+    pool_changes: PoolChanges = PoolChanges()
+    persists_changes: bool = True
+    """False: the cluster file says that a tool owns the configuration of the load balancers."""
     election_freezes: tuple[Bar, ...] = ()
     priority_holds: tuple[PriorityHold, ...] = ()
     """As they are stored; `find_priority_hold` gives those that are in effect."""

@@ -86,6 +86,8 @@ class PoolMember(Immutable, kw_only=True):
     """Which clients a change of its state moves or cuts off, each as a clause that follows "In BACKEND, "."""
     backup_ending_rule: str = ""
     """The setting that ends the sessions of the backup servers when this server is marked as up; empty: none."""
+    maint_ends_sessions: bool = False
+    """Its sessions are ended when it is put into maintenance."""
     long_connections: str = ""
     """What its sessions can be if they need not end with an answer: `WebSockets` or `TCP connections`."""
     slow_start_s: float | None = None
@@ -237,6 +239,23 @@ class WrittenLine(Immutable, kw_only=True):
     """The same for a server that is to be in maintenance."""
     weighed: str
     """The same with `{weight}` for its weight."""
+    address: str = ""
+    """As the line has it; empty if unknown."""
+    is_disabled_by_hand: bool = False
+    """It disables the server, but lacks the mark that `maint` has. `ready` leaves such a line as it is."""
+    is_saved_out_of_service: bool = False
+    """Only for a stopped load balancer: it would start with this server out of service, because of its state file."""
+
+    @property
+    def is_disabled(self) -> bool:
+        return self.line == self.maint
+
+    @property
+    def is_disabled_by_console(self) -> bool:
+        return self.is_disabled and not self.is_disabled_by_hand
+
+    def format_with_weight(self, weight: int) -> str:
+        return self.weighed.replace("{weight}", str(weight))
 
 
 class Backend(Immutable, kw_only=True):
@@ -261,6 +280,8 @@ class Backend(Immutable, kw_only=True):
     """When no regular server is usable, all backups take over; otherwise the first one alone."""
     lasts: bool = False
     """Changes at run time are also written to the configuration, so they survive a reload."""
+    forgets_drain: bool = False
+    """An exception to `lasts`: a drain is not written, and the addition or deletion of a server is a reload."""
     options: str = ""
     """Parameters of a new server, in the load balancer's own syntax; `{server}` is replaced with its name."""
     backup_option: str = ""
@@ -300,6 +321,14 @@ class Backend(Immutable, kw_only=True):
         if "." not in host:
             host = self.host_pattern.replace("{server}", host or server)
         return text.replace("{host}", host).replace("{server}", server)
+
+
+class PoolChanges(Immutable, kw_only=True):
+    """The names of the servers that the team has changed, as far as its shared runs show that."""
+
+    added: tuple[str, ...] = ()
+    removed: tuple[str, ...] = ()
+    reweighted: tuple[str, ...] = ()
 
 
 def sum_sessions(entries: Iterable[PoolMember]) -> int | None:

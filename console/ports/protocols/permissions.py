@@ -13,7 +13,7 @@ class Use(StrEnum):
     READ_ONLY = "read-only"
     """Every view, and no change."""
     OPERATOR = "operator"
-    """Also drain, ready, maint, weights, step-down, stop, start and restart: all but members, priorities and sizes."""
+    """Also drain, ready, maint, step-down, stop, start and restart: all but servers, members, priorities and sizes."""
     ADMINISTRATOR = "administrator"
     """Every action."""
 

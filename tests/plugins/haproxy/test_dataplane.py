@@ -1,19 +1,25 @@
 """The plugin for the Data Plane API with replayed answers."""
 
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
 
+from console.change.operations.pools import session_wait
 from console.cluster.snapshot import Admin, Health
 from console.config.clusterfile import ClusterFile, ClusterFileError
 from console.instances.plugin_instances import PluginInstances
 from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused, Unclear
 from console.ports.secrets import Secret
+from console.session import Session
+from console.values.outcome import Outcome
 from plugins.haproxy_dataplane import DataPlane
 from plugins.haproxy_dataplane.model import BackendSection, make_pool_member
+from tests.change.engine.runs import finish, start_as_person
+from tests.change.memory_session import open_cluster_file
 from tests.contract.fake_vendors import dataplane as replayed
 from tests.contract.fake_vendors.server import replaying
 
@@ -125,13 +131,51 @@ async def test_a_weight_is_read_back_from_an_api_that_reports_none_at_run_time()
             await port.set_weight("app", "app1", 30)
 
 
-async def test_that_a_leaving_server_has_it_reloaded_is_told_before() -> None:
-    async with opened(replayed.DataPlane({"app": ADDRESSES})) as port:
-        [pool] = (await port.look()).pools
-    assert pool.notes == (
-        "the Data Plane API reloads HAProxy when a server is deleted or one with a health check is added: servers "
-        "that are drained in other backends become ready again.",
-    )
+@asynccontextmanager
+async def open_session(folder: Path, replay: replayed.DataPlane) -> AsyncIterator[Session]:
+    """It manages the backend `app`; the servers are healthy in memory."""
+    async with replaying(replay.handle, replay.prefix, user=replayed.USER, password=replayed.PASSWORD) as url:
+        (folder / "password").write_text(replayed.PASSWORD)
+        (folder / "password").chmod(0o600)
+        text = f"""
+            name = "shop"
+            health = {{ plugin = "memory", world = "{folder.name}" }}
+            [[balancers]]
+            name = "lb1"
+            plugin = "haproxy-dataplane"
+            url = "{url}"
+            username = "{replayed.USER}"
+            password = {{ file = "{folder / "password"}" }}
+            backends = ["app"]
+        """
+        for number in (1, 2, 3):
+            text += f'[[nodes]]\nname = "app{number}"\naddress = "10.0.0.{number}"\nport = 80\nroles = ["app"]\n'
+        async with open_cluster_file(folder, text) as session:
+            yield session
+
+
+@pytest.mark.thorough
+async def test_a_plain_drain_lasts_through_the_reload_that_removes_another_server(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_wait, "GRACE_PERIOD_S", 0.5)
+    replay = replayed.DataPlane({"app": [*ADDRESSES, "10.0.0.3:80"]})
+    async with open_session(tmp_path, replay) as session:
+        await finish(await start_as_person(session, "drain", "app1"))
+        first_process = replay.pid
+        await finish(await start_as_person(session, "remove-server", "app2"))
+    assert (replay.pid > first_process, replay.running["app"]["app1"]["admin_state"]) == (True, "maint")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("backend", ["app", "unmanaged"])
+async def test_no_server_is_removed_while_the_reload_would_end_a_drain(tmp_path: Path, backend: str) -> None:
+    replay = replayed.DataPlane({name: [*ADDRESSES, "10.0.0.3:80"] for name in ("app", "unmanaged")})
+    replay.running[backend]["app1"]["admin_state"] = "drain"
+    async with open_session(tmp_path, replay) as session:
+        result = await finish(await start_as_person(session, "remove-server", "app2"), Outcome.REFUSED)
+    assert re.search("drain of (unmanaged/)?app1", result)
+    assert replay.running[backend]["app1"]["admin_state"] == "drain"
 
 
 @pytest.mark.thorough

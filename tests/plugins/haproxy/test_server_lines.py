@@ -47,10 +47,18 @@ def test_only_server_lines_of_a_backend_are_read_and_as_they_are_written() -> No
 def test_what_a_line_would_read_in_another_state_stands_before_its_comment() -> None:
     app1, app2 = line(CONFIG), line(CONFIG, "app2")
     assert app1.ready == app1.line
-    assert app1.maint == "server app1 10.0.0.1:80 check weight 100 disabled # rack a"
+    assert app1.maint == "server app1 10.0.0.1:80 check weight 100 disabled # rack a # disabled by Watchkeeper"
     assert app1.weighed == "server app1 10.0.0.1:80 check weight {weight} # rack a"
     assert (app2.ready, app2.maint) == ("server app2 10.0.0.2:80 check", app2.line)
     assert app2.weighed == "server app2 10.0.0.2:80 check disabled weight {weight}"
+
+
+def test_only_a_line_with_the_mark_counts_as_disabled_by_a_console() -> None:
+    enabled = line(CONFIG)
+    disabled = line(CONFIG.replace(enabled.line, enabled.maint))
+    assert (disabled.is_disabled_by_console, disabled.ready) == (True, enabled.line)
+    assert line(CONFIG, "app2").is_disabled_by_hand
+    assert not enabled.is_disabled_by_hand
 
 
 def test_a_line_is_replaced_and_all_else_stays_to_the_byte() -> None:

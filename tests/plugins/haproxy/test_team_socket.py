@@ -35,11 +35,13 @@ async def test_the_way_with_the_most_rights_is_used(
     await balancer.close()
 
 
-async def test_a_script_does_not_let_a_team_replace_the_configuration(sudo_host: SudoHost) -> None:
+@pytest.mark.parametrize("use", [Use.OPERATOR, Use.ADMINISTRATOR])
+async def test_a_script_lets_only_administrators_replace_the_configuration(sudo_host: SudoHost, use: Use) -> None:
     sudo_host.write("haproxy.cfg", HEAD.format(folder=sudo_host.folder))
-    permissions = await make_balancer(sudo_host, sudo_host.connect()).permissions(Use.OPERATOR)
-    lines = format_host_script("shop", Use.OPERATOR, "", permissions).splitlines()
+    permissions = await make_balancer(sudo_host, sudo_host.connect()).permissions(use)
+    lines = format_host_script("shop", use, "", permissions).splitlines()
     programs_by_rule = {line: line.partition("NOPASSWD: ")[2].split()[0] for line in lines if "NOPASSWD" in line}
     allowed = {path.rpartition("/")[2] for line, path in programs_by_rule.items() if not line.startswith("#")}
-    assert allowed == {"readlink", "stat", "cat", "haproxy"}
+    granted = {path.rpartition("/")[2] for path in programs_by_rule.values()}
+    assert allowed == (granted if use is Use.ADMINISTRATOR else {"readlink", "stat", "cat", "haproxy"})
     assert "/usr/bin/dd" in programs_by_rule.values()
