@@ -152,6 +152,7 @@ class Monitor:
                 stack.enter_context(self.subscribe(self.recorder.record))
             self.team = TeamBoard(lambda: self.lease_store, self._state_dir, self.file.path)
             self.team.on_server_ready = self.poller.forget_state_lost_on_reload
+            self.team.on_pool_changes = self.poller.set_pool_changes
             await stack.enter_async_context(
                 self.team.poll_forever(lambda: SECONDS_PER_DAY if once else 2 * self.poller.metrics_interval_s)
             )
@@ -356,7 +357,7 @@ class Monitor:
             snapshot = replace(snapshot, lease=None)  # the next change takes it over at once
         if snapshot.expired_lease and (self.lease_store is None or self._is_run_dead(snapshot.expired_lease.run)):
             snapshot = replace(snapshot, expired_lease=None)
-        snapshot = correct_advice(snapshot, self.team.was_removed, stores_holds=self.lease_store is not None)
+        snapshot = correct_advice(snapshot, stores_holds=self.lease_store is not None)
         if holds := list_downtime_holds(snapshot):
             snapshot = replace(snapshot, downtime_run_state=self.team.find_downtime_run_state(holds))
         risks = tuple(sanitize(AcceptedRisk(**asdict(table))) for table in self.file.table.accepted_risks)

@@ -90,6 +90,7 @@ class Layout(Immutable, kw_only=True):
     balancers: tuple[BalancerLine, ...] = ()
     stale_after_s: float = 10.0
     """Older observations count as unknown."""
+    persists_changes: bool = True
 
     @property
     def names(self) -> list[str]:

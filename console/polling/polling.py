@@ -15,7 +15,7 @@ from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_pool_member_key
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
-from console.cluster.snapshot import Health, Severity, Snapshot
+from console.cluster.snapshot import Health, PoolChanges, Severity, Snapshot
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View
 from console.config.clusterfile import WatchTable
@@ -206,6 +206,10 @@ class Poller:
     def set_shared_state(self, view: LeaseView, read_s: float) -> None:
         """Use the lease and the holds that a run has read, from this second of the monotonic clock."""
         self._store.set_shared_state(view, read_s)
+
+    def set_pool_changes(self, changes: PoolChanges) -> None:
+        """Use what the shared runs show."""
+        self._store.pool_changes = changes
 
     async def send_probe_request(self, prober: Prober) -> bool:
         """Send one more request of a probe, which does not count as that of a client; return whether it succeeded."""

@@ -14,11 +14,12 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.cluster.findings.unfinished_runs import UnfinishedChange
-from console.cluster.snapshot import Hold
+from console.cluster.snapshot import Hold, PoolChanges
 from console.cluster.snapshot.activity import Activity, Effect
 from console.cluster.text import clean
 from console.ports.protocols import Refused, SharedDocument, SharedDocumentStore, Unclear
 from console.system.tasks import TaskOwner
+from console.team.pool_changes import find_pool_changes
 from console.team.summaries import (
     ClusterFileSummary,
     DocumentSummary,
@@ -70,6 +71,8 @@ class TeamBoard:
         """Why the last read has failed."""
         self.on_server_ready: Callable[[str], None] = lambda server: None
         """Called for each server that another console has made ready since the previous read."""
+        self.on_pool_changes: Callable[[PoolChanges], None] = lambda changes: None
+        """Called after each read or write that has brought a document."""
         self._get_store = get_store
         self._entries: dict[str, BoardEntry] = {}
         """Replaced, never changed: other threads read it."""
@@ -129,12 +132,6 @@ class TeamBoard:
     def find_run_of_others(self, run: str) -> SharedRun | None:
         work = self.find_run(run)
         return work if work and work.journal_id != self.journal_id else None
-
-    def was_removed(self, node: str) -> bool:
-        """Whether a completed run has removed it, and none has added it since."""
-        changes = (change for run in self.list_runs() for change in run.all_changes if change.target == node)
-        effects = [c.effect for c in changes if c.outcome == Outcome.DONE and c.effect in (Effect.ADD, Effect.REMOVE)]
-        return effects[-1:] == [Effect.REMOVE]
 
     def find_downtime_run_state(self, holds: Sequence[Hold]) -> Literal["", "running", "stopped", "ended"]:
         """The state of the newest runbook that has put one of these servers into maintenance; empty if unknown."""
@@ -212,6 +209,8 @@ class TeamBoard:
                 for _, server in ready - _collect_ready_runs(self._entries):
                     self.on_server_ready(server)
             self._entries = entries if fully else self._entries | entries
+            if entries or fully:
+                self.on_pool_changes(find_pool_changes(self.list_runs()))
             self._read_s = started_s
             self.problem = ""
             self._fully_read_s = started_s if fully else self._fully_read_s
@@ -238,6 +237,7 @@ class TeamBoard:
             if not await self.store.write_document(document):
                 return None
             self._entries = {**self._entries, key: BoardEntry(key, document.revision, time.monotonic(), summary)}
+            self.on_pool_changes(find_pool_changes(self.list_runs()))
             return self._entries[key]
 
     @asynccontextmanager

@@ -29,6 +29,7 @@ from console.cluster.snapshot import (
     Snapshot,
     SpareMember,
     Traffic,
+    WrittenLine,
 )
 from console.cluster.snapshot.database_access import AccessQuery
 from console.cluster.snapshot.disk import DataDiskUsage
@@ -44,6 +45,7 @@ from console.cluster.snapshot.questions import LongWritesQuestion, MemberClients
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 BACKENDS = ("app", "web")
+LINE_TEMPLATE = "server {server} {address} check weight {weight}"
 GIB = 2**30
 OPLOG_BEGINS_AT = datetime(2026, 1, 1, tzinfo=UTC)
 HOUR = timedelta(hours=1)
@@ -215,6 +217,7 @@ def large(app_servers: int = 200) -> Snapshot:
         replace(
             was,
             app_servers=tuple(_app_server(number) for number in numbers),
+            balancers=(_balancer(1, app_servers), _balancer(2, app_servers)),
             nodes=(
                 *(_node("app", number) for number in numbers),
                 *(node for node in was.nodes if "app" not in node.roles),
@@ -352,7 +355,16 @@ def _app_server(number: int) -> AppServer:
     )
 
 
-def _balancer(number: int) -> Balancer:
+def _line(number: int) -> WrittenLine:
+    name = f"app{number}"
+    address = f"10.0.1.{10 + number}:8080"
+    weighed = LINE_TEMPLATE.format(server=name, address=address, weight="{weight}")
+    line = weighed.format(weight=100)
+    return WrittenLine(server=name, line=line, ready=line, maint=f"{line} disabled", weighed=weighed, address=address)
+
+
+def _balancer(number: int, server_count: int = 3) -> Balancer:
+    lines = tuple(map(_line, range(1, server_count + 1)))
     return Balancer(
         name=f"lb{number}",
         plugin="haproxy",
@@ -365,7 +377,7 @@ def _balancer(number: int) -> Balancer:
         writable=True,
         backend_names=BACKENDS,
         pools=tuple(
-            Backend(name=name, options="check inter 2s", line="server {server} {address} check weight {weight}")
+            Backend(name=name, options="check inter 2s", line=LINE_TEMPLATE, refuses_lines="", written=lines)
             for name in BACKENDS
         ),
         facts=_facts(),

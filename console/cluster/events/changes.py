@@ -149,7 +149,7 @@ def _diff_reloads(before: Snapshot, after: Snapshot) -> Iterator[_Difference]:
         if was and balancer.reloads > was.reloads:
             message = f"{balancer.name} was reloaded or restarted"
             entries = (e for server in after.app_servers for e in server.entries if e.balancer == balancer.name)
-            if not all(entry.saves_state and not entry.lost for entry in entries):
+            if any(entry.lost for entry in entries):
                 message += ": states that were set at run time are lost"
             yield _Difference("reload", "balancer", balancer.name, was.reloads, balancer.reloads, message)
 

@@ -114,10 +114,8 @@ def detect_balancer_reload(snapshot: Snapshot) -> Iterator[Finding]:
         if balancer.reloads:
             times = "once" if balancer.reloads == 1 else f"{balancer.reloads} times"
             entries = [e for server in snapshot.app_servers for e in server.entries if e.balancer == balancer.name]
-            effect = "states that were set at run time before that are lost"
-            if entries and all(entry.saves_state and not entry.lost for entry in entries):
-                effect = "its state file has kept the states of the servers"
-            text = f"{balancer.name} was reloaded or restarted {times} since this console started: {effect}."
+            effect = ": states that were set at run time are lost" if any(entry.lost for entry in entries) else ""
+            text = f"{balancer.name} was reloaded or restarted {times} since this console started{effect}."
             yield make_info(balancer.name, text)
 
 

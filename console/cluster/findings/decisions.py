@@ -3,12 +3,9 @@
 1. A hold is the decision to keep the server out of service, and so is a state that a reload has ended.
 2. Without either, it is meant to be ready, because `ready` ends a hold.
 3. There is no advice while the holds are unknown, and none that would leave a backend without a server.
-4. A server that only some load balancers have is added to the others, unless it was removed last.
 
 For example, lb1 was off during `ready app3`, and starts with the old drain. The advice is `ready app3`.
 """
-
-from collections.abc import Callable
 
 from msgspec.structs import replace
 
@@ -21,12 +18,10 @@ def find_decided_state(snapshot: Snapshot, server: AppServer) -> Admin | None:
     return None if decided is not Admin.READY and _is_last_server(snapshot, server) else decided
 
 
-def correct_advice(snapshot: Snapshot, was_removed: Callable[[str], bool], *, stores_holds: bool) -> Snapshot:
-    """Apply what a snapshot does not show: the team's last changes, and whether this cluster has holds at all."""
+def correct_advice(snapshot: Snapshot, *, stores_holds: bool) -> Snapshot:
+    """Apply what a snapshot does not show: whether this cluster has holds at all."""
 
     def correct(finding: Finding) -> Finding:
-        if finding.code == "pool-membership" and was_removed(finding.subject):
-            return replace(finding, fix_action=f"remove-server {finding.subject}")
         return replace(finding, fix_action="") if finding.code == "pool-split" and not stores_holds else finding
 
     findings = tuple(map(correct, snapshot.findings))

@@ -89,21 +89,21 @@ def detect_outdated_state_file(snapshot: Snapshot) -> Iterator[Finding]:
     "reload-empties-backend",
     title="A reload of {subject} would take all servers out",
     warning=FindingRank.FUTURE_RISK + 45,
-    step="run `ready SERVER --persist yes` for each server",
-    advice="`ready SERVER --persist yes` for each server",
+    step="run `ready SERVER --persist force` for each server",
+    advice="`ready SERVER --persist force` for each server",
 )
 def detect_disabled_backend(snapshot: Snapshot) -> Iterator[Finding]:
     """The configuration disables all servers in service, as after a downtime whose end the load balancer has missed."""
     emptied: dict[str, list[str]] = {}
     for (balancer, name), pool in group_by_backend(snapshot).items():
         backend = snapshot.find_backend(balancer, name)
-        disabled = {line.server for line in backend.written if line.line == line.maint} if backend else set()
+        disabled = {line.server for line in backend.written if line.is_disabled} if backend else set()
         serving = [entry for _, entry in pool if entry.serving] if disabled else []
         if serving and all(entry.server in disabled and _has_settled_without_state_file(entry) for entry in serving):
             emptied.setdefault(balancer, []).append(name)
     for balancer, names in emptied.items():
         text = f"The configuration of {balancer} disables all servers that are in service in {join_names(names)}"
-        yield make_warning(balancer, f"{text}. Run `ready SERVER --persist yes` for each, before the next reload.")
+        yield make_warning(balancer, f"{text}. Run `ready SERVER --persist force` for each, before the next reload.")
 
 
 def _has_settled_without_state_file(entry: PoolMember) -> bool:
@@ -165,7 +165,40 @@ def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
             listed = {entry.balancer for entry in server.entries if entry.backend == backend}
             if absent := {b.name for b in answering if backend in b.backend_names} - listed:
                 text = f"{server.name} is in {backend} on {join_names(present)}, but not on {join_names(absent)}."
-                yield make_warning(server.name, text, f"add-server {server.name}")
+                action = "remove-server" if server.name in snapshot.pool_changes.removed else "add-server"
+                yield make_warning(server.name, text, f"{action} {server.name}")
+
+
+@register_diagnosis(
+    "removed-server-back",
+    title="{subject} was removed, but is in service again",
+    warning=FindingRank.DATA_AT_RISK + 30,
+    advice="repeat `remove-server`, or `ready` to keep it",
+)
+def detect_removed_server_in_service(snapshot: Snapshot) -> Iterator[Finding]:
+    """A server that an operator has removed gets clients again, as after a reload of a file that still has its line."""
+    for server in filter(None, map(snapshot.find_app_server, snapshot.pool_changes.removed)):
+        ready = [entry for entry in server.known_pool_entries if entry.admin is Admin.READY]
+        if ready and not snapshot.may_be_changed(server.name):
+            name = server.name
+            text = f"{name} was removed, but is ready in {join_backend_names(ready)} again."
+            way_on = f"Run `remove-server {name}` again, or `ready {name}` to keep it."
+            yield make_warning(name, f"{text} {way_on}", f"remove-server {name}")
+
+
+@register_diagnosis(
+    "added-server-gone",
+    title="{subject} was added, but is in no backend",
+    warning=FindingRank.FUTURE_RISK + 40,
+    advice="repeat `add-server`, or remove its node with `config update SERVER`",
+)
+def detect_added_server_in_no_backend(snapshot: Snapshot) -> Iterator[Finding]:
+    """A spare that an operator has added is gone, as after a reload. Without `spare`, it is `server-not-in-pool`."""
+    are_all_read = all(balancer.health is Health.UP for balancer in snapshot.balancers)
+    for name in (server.name for server in snapshot.spare_servers if are_all_read):
+        if name in snapshot.pool_changes.added and not snapshot.may_be_changed(name):
+            way_on = f"Run `add-server {name}` again, or `watchkeeper config update {name}` to remove its node."
+            yield make_warning(name, f"{name} was added, but is in no backend any more. {way_on}", f"add-server {name}")
 
 
 @register_diagnosis(

@@ -87,7 +87,7 @@ def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
         return None
     if any(entry.fault is Fault.ERRORS and _do_peers_fail_alike(entry, snapshot) for entry in entries):
         return None
-    # A drain would leave pinned clients on it.
+    # A drain would end in maintenance too, so the step is named after that state.
     backends = [snapshot.find_backend(entry.balancer, entry.backend) for entry in entries]
     needs_maint = any(entry.sticky for entry in entries) or any(b and b.refuses_drain for b in backends)
     return suggest_action("maint" if needs_maint else "drain", finding.subject)
@@ -117,7 +117,7 @@ def _do_most_servers_stall(entry: PoolMember, snapshot: Snapshot) -> bool:
     warning=FindingRank.REDUNDANCY,
     layer=Layer.ANSWERS,
     step=(_suggest_drain, suggest_start, suggest_restoring_server, READ_ERRORS_STEP),
-    advice="`drain SERVER` (with sticky sessions `maint SERVER`), then read its log",
+    advice="`drain SERVER`, then read its log",
 )
 def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
     """One server fails, refuses or delays real requests, while the others do not.

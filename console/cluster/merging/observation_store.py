@@ -58,6 +58,7 @@ from console.cluster.snapshot import (
     ConsoleState,
     Finding,
     Health,
+    PoolChanges,
     Probe,
     ServiceAvailability,
     Snapshot,
@@ -131,6 +132,7 @@ class ObservationStore:
         self._answers = AnswerSteadier()
         self._skipped_servers = SkippedServerTracker()
         self._console = ConsoleState()
+        self.pool_changes = PoolChanges()
         self._set_history: ReplicaSetHistory | None = None
 
     def put(self, view: View, at_s: float, interval_s: float = 0.0) -> bool:
@@ -350,6 +352,8 @@ class ObservationStore:
             spare_members=merge_spare_members(layout, get_all(SpareView), roster, now_s),
             probes=tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items())),
             console_state=self._console,
+            pool_changes=self.pool_changes,
+            persists_changes=layout.persists_changes,
             availability=ServiceAvailability(requests=Availability(totals=self._request_failures.totals)),
             installations=tuple(seen.view for _, seen in sorted(get_all(Installation).items())),
         )

@@ -28,7 +28,7 @@ def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot
     if get_layer(finding) is Layer.POOL:
         peers = list_backend_peers(snapshot, finding.subject)
         weightless = [server for server in peers if server.health is Health.UP and has_no_weight(server)]
-        yield from (step for server in weightless[:MAX_PLANNED_NODES] for step in make_weight_restore(server))
+        yield from (step for server in weightless[:MAX_PLANNED_NODES] for step in make_weight_restore(server, snapshot))
 
 
 def make_address_move(shared: VirtualAddress) -> PossibleStep:
@@ -45,9 +45,10 @@ def has_no_weight(server: AppServer) -> bool:
     return {entry.weight for entry in server.known_pool_entries} == {0}
 
 
-def make_weight_restore(server: AppServer) -> Iterator[PossibleStep]:
-    """The step that gives it its configured weight; none if that is 0."""
-    if (weight := server.known_pool_entries[0].written_weight) != 0:
+def make_weight_restore(server: AppServer, snapshot: Snapshot) -> Iterator[PossibleStep]:
+    """The step that gives it its configured weight, or else that of the others; none if the site has configured 0."""
+    weight = server.known_pool_entries[0].written_weight
+    if weight != 0 or server.name in snapshot.pool_changes.reweighted:
         yield PossibleStep("set-weight", server.name, Need.OPTIONAL, (("weight", str(weight or -1)),))
 
 

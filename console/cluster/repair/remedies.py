@@ -86,7 +86,7 @@ def _list_for_server(server: AppServer, snapshot: Snapshot) -> Iterator[Possible
     if server.admin_states - {Admin.READY}:
         yield PossibleStep("start" if snapshot.find_planned_stop(name) else "ready", name, Need.OPTIONAL)
     if has_no_weight(server):
-        yield from make_weight_restore(server)
+        yield from make_weight_restore(server, snapshot)
     if any(finding.fix_action == f"add-server {name}" for finding in snapshot.findings):
         yield PossibleStep("add-server", name, Need.OPTIONAL)
 

@@ -91,7 +91,7 @@ def test_a_reload_is_reported() -> None:
             "lb1",
             "0",
             "1",
-            "lb1 was reloaded or restarted: states that were set at run time are lost",
+            "lb1 was reloaded or restarted",
         )
     ]
 

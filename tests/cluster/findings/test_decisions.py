@@ -54,7 +54,7 @@ def test_no_advice_takes_the_last_server_out() -> None:
     ("action", "settings", "advice"),
     [
         ("ready", "", "ready app2"),
-        ("drain", "", "drain app2"),
+        ("drain", "", "maint app2"),
         ("remove-server", "", "remove-server app2"),
         ("drain", "[safety]\nlease = false\n", ""),
     ],
@@ -63,7 +63,7 @@ async def test_a_colleague_is_advised_to_repeat_the_change_that_a_load_balancer_
     tmp_path: Path, action: str, settings: str, advice: str
 ) -> None:
     async with memory_session(tmp_path / "ann", more=settings) as (session, world):
-        await complete(session, "maint")
+        await complete(session, "ready" if action == "drain" else "maint")
         world.kill("lb2")
         await complete(session, action)
     world.revive("lb2")

@@ -433,8 +433,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "balancer-reloaded",
             "info",
             "lb1",
-            "lb1 was reloaded or restarted 2 times since this console started: states that were set at "
-            "run time before that are lost.",
+            "lb1 was reloaded or restarted 2 times since this console started.",
         ),
     ),
     (

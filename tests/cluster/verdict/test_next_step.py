@@ -152,7 +152,7 @@ def test_every_documented_finding_has_a_next_step() -> None:
     finding = Finding(code="", severity=Severity.WARNING, subject="x1", message="")
     has_action = {"member-old-data", "server-not-in-pool", "agent-check-off", "pool-membership"}
     has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired", "node-stopped"}
-    has_action |= {"address-holder-down", "member-kept-away"}
+    has_action |= {"address-holder-down", "member-kept-away", "removed-server-back", "added-server-gone"}
     assert len(DOCUMENTED) > 50
     assert {code for code, declared in FINDING_TYPES.items() if declared.steps == (DEFAULT_NEXT_STEP,)} == has_action
     for code in DOCUMENTED:

@@ -18,7 +18,6 @@ from console.cluster.snapshot import (
     Probe,
     ProbeFailure,
     Route,
-    SavedState,
     Snapshot,
     Traffic,
 )
@@ -221,14 +220,12 @@ def test_the_old_errors_of_a_former_holder_are_not_those_of_the_last_seconds() -
     assert assess_snapshot(moved).availability.requests.traffic.failed == 0
 
 
-@pytest.mark.parametrize("saves_state", [True, False])
-def test_a_reload_loses_states_only_without_a_state_file(saves_state: bool) -> None:
+@pytest.mark.parametrize("lost", [None, Admin.MAINT])
+def test_a_reload_is_said_to_lose_states_only_if_it_has(lost: Admin | None) -> None:
     before = calm()
-    for name in SERVERS:
-        before = with_pools(before, name, saved=SavedState(path="/state", admin=Admin.READY) if saves_state else None)
-    after = with_balancer(before, "lb1", reloads=1)
+    after = with_balancer(with_pools(before, "app2", "lb1", lost=lost), "lb1", reloads=1)
     messages = [report.message for report in (*after.findings, *diff_snapshots(before, after))]
-    assert {"are lost" in message for message in messages} == {not saves_state}
+    assert any("are lost" in message for message in messages) is bool(lost)
 
 
 @pytest.mark.parametrize(("silent", "verdict"), [(["lb1"], "DEGRADED"), (["lb1", "lb2"], "UNKNOWN")])
