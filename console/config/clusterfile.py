@@ -53,6 +53,8 @@ class SafetyTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """How long the lease stays after a console has died; it is renewed after a quarter of that time."""
     block_s: Annotated[float, msgspec.Meta(ge=0, le=86400)] = 300.0
     """How long after a step-down or a reconfiguration another one needs a confirmation."""
+    persist: bool = True
+    """False: a tool owns the configuration of the load balancers, so no plan writes it, or asks because of that."""
 
 
 class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -200,6 +202,7 @@ class ClusterFile:
                 for b in self.table.balancers
             ),
             stale_after_s=self.table.watch.stale_after_s,
+            persists_changes=self.table.safety.persist,
         )
         return sanitize(replace(layout, nodes=assign_machines(layout.nodes, self.shell_hosts_by_node)))
 

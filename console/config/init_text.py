@@ -52,6 +52,10 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
         yield from _render_pairs({"name": name, "plugin": plugin, **settings})
         if balancer.needs_sudo:
             yield "sudo = true"
+    if any("config" in balancer.settings for _, _, balancer in template.balancers):
+        yield "\n# Changes of servers are written to `config`, so that they last. If Ansible or Puppet owns that file:"
+        yield "# [safety]"
+        yield "# persist = false"
     yield from _render_probes(template)
     if template.servers:
         yield "\n[health]"

@@ -27,9 +27,9 @@ from console.instances.prober import (
     INCONCLUSIVE_FIX,
     Prober,
 )
-from console.ports.capabilities import supports
+from console.ports.capabilities import mark_unsupported_backends, supports
 from console.ports.flags import KeepsFlags
-from console.ports.protocols import BalancerPort, JournalCopy, NotKept, ReadsBack
+from console.ports.protocols import BalancerPort, JournalCopy, LooksAtConfiguration, NotKept, ReadsBack
 from console.system.tasks import run_together
 from console.values.reason import TUNNEL_FAILURES, ReasonCode, classify
 from console.values.times import format_date
@@ -38,6 +38,10 @@ BALANCER_ATTEMPTS = 4
 """The first deadlines may include the login to its host, which takes seconds through a busy gateway."""
 SETUP_TIMEOUT_S = 30.0
 """For a test of the flags, which includes the login to a host and several commands there."""
+LASTING_FIX = (
+    "Grant what `watchkeeper config roles` prints. If a tool such as Ansible or Puppet owns the file, set "
+    "`persist = false` in [safety] instead"
+)
 WRONG_ADDRESS_FIX = "Correct its address in the cluster file"
 WRONG_PATH_FIX = "Correct `path` in the [health] table, or read the log of the server"
 FIX_BY_FAILURE = {
@@ -64,7 +68,10 @@ def make_server_and_balancer_tests(
     probes = zip(plugins.probers, repeats, strict=True)
     return [
         *(runner.run(node.name, "health", partial(_check_health, plugins, node)) for node in servers),
-        *(_test_balancer(runner, name, port, apps, views) for name, port in plugins.balancers.items()),
+        *(
+            _test_balancer(runner, name, port, apps, views, persists=file.table.safety.persist)
+            for name, port in plugins.balancers.items()
+        ),
         *(runner.run(f"journal copy {name}", "answers", partial(_check_copy, port)) for name, port in copies),
         *(
             runner.run(prober.empty_result.name, "probe", partial(_check_probe, prober, same))
@@ -99,7 +106,13 @@ async def _check_health(plugins: PluginInstances, node: NodeLine) -> str:
 
 
 async def _test_balancer(
-    runner: ConnectionTester, name: str, port: BalancerPort, nodes: NodeIndex, others: list[BalancerView]
+    runner: ConnectionTester,
+    name: str,
+    port: BalancerPort,
+    nodes: NodeIndex,
+    others: list[BalancerView],
+    *,
+    persists: bool,
 ) -> None:
     """`others` are the load balancers that were tested before."""
     if supports(port, KeepsFlags):
@@ -115,6 +128,8 @@ async def _test_balancer(
         await runner.run(name, "changes", partial(_check_writable, view, before))
         await runner.run(name, "backends", partial(_check_backends, view))
         await runner.run(name, "servers", partial(_check_servers, view, nodes))
+        if view.writable and view.pools:
+            await runner.run(name, "reloads", partial(_check_changes_last, port, view, persists), SETUP_TIMEOUT_S)
 
 
 async def _check_setup(test: Callable[[], Awaitable[Verification]]) -> str:
@@ -146,6 +161,26 @@ async def _check_writable(view: BalancerView, others: Iterable[BalancerView]) ->
         reason = view.writable_reason or "the connection is read-only"
         raise CheckFailed(reason, classify(reason).fix or "Give the connection the right to make changes")
     return "changes are allowed"
+
+
+async def _check_changes_last(port: BalancerPort, view: BalancerView, persists: bool) -> str:
+    """Whether a plan can make its change last through a reload."""
+    if all(backend.lasts for backend in view.pools):
+        return "it stores all changes itself"
+    if not persists:
+        return "its configuration belongs to a tool (`persist = false`), and is not written"
+    if supports(port, LooksAtConfiguration):
+        view = await port.look_at_configuration()
+    if view.health is not Health.UP:
+        raise CheckSkipped(f"not tested: {view.reason}")
+    refusals = [
+        backend.refuses_lines for backend in mark_unsupported_backends(port, view).pools if backend.refuses_lines
+    ]
+    if not refusals:
+        return "changes are written to its file; if Ansible or Puppet owns that, set `persist = false` in [safety]"
+    has_state_file = all(entry.saves_state for entry in view.servers)
+    changes = "weights, added and removed servers" if has_state_file else "changes"
+    raise CheckWarned(f"a reload reverts {changes}: {refusals[0]}", LASTING_FIX)
 
 
 async def _check_backends(view: BalancerView) -> str:

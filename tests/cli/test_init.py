@@ -42,6 +42,8 @@ def test_a_haproxy_cfg_gives_socket_backends_servers_and_check(tmp_path: Path) -
     ]
     assert "1 load balancer, 4 application servers" in done.stderr
     assert "config test" in done.stderr
+    text = (tmp_path / "watchkeeper/clusters/prod.toml").read_text()
+    assert "If Ansible or Puppet owns that file:\n# [safety]\n# persist = false\n" in text
 
 
 def test_a_haproxy_cfg_without_a_socket_shows_which_line_to_add(tmp_path: Path) -> None:
@@ -57,7 +59,7 @@ def test_a_repeated_name_adds_a_file_to_the_load_balancer(tmp_path: Path) -> Non
     table, done = written(tmp_path, *files)
     [balancer] = table["balancers"]
     assert (balancer["socket"], balancer["backends"]) == ("unix:///run/lb.sock", ["shop"])
-    assert "config" not in balancer  # `--persist` writes one file
+    assert "config" not in balancer  # the console writes only one file
     assert "its running state is not compared with its configuration" in done.stderr
 
 

@@ -61,6 +61,7 @@ def test_an_alias_of_another_machine_is_not_used(site: SimulatedSite, aliases: l
 def test_a_script_with_files_gets_only_what_it_names_and_uses_no_sudo(site: SimulatedSite) -> None:
     table, _ = site.write_file(*FILES, *SCRIPT, "--domain=app1,app2=a")
     assert [node.get("domain") for node in table["nodes"].values()] == [None, None, "a", "a", None]
+    assert all(balancer["sudo"] for balancer in table["balancers"]), "later changes write haproxy.cfg"
     assert not any(command.startswith("sudo") for host in site.hosts.values() for command in host.commands)
 
 

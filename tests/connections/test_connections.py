@@ -356,3 +356,20 @@ async def test_each_probe_has_a_row(tmp_path: Path) -> None:
     assert {row.subject for row in failed(found)} == {"failing", "closed"}
     assert found["failing", "probe"].message == "HTTP 503"
     assert "`url`" in found["closed", "probe"].fix
+
+
+@pytest.mark.parametrize(
+    ("refusal", "setting", "warns"),
+    [
+        ("", "", False),
+        ("read-only", "", True),
+        ("read-only", "[safety]\npersist = false\n", False),
+    ],
+)
+async def test_a_row_says_whether_changes_last_and_names_the_setting(
+    tmp_path: Path, refusal: str, setting: str, warns: bool
+) -> None:
+    world(tmp_path.name).balancers["lb1"].config_read_only_reason = refusal
+    row = (await rows(tmp_path, cluster_file(tmp_path.name) + setting))["lb1", "reloads"]
+    assert (row.status, row.is_warning) == (ConnectionTestStatus.OK, warns)
+    assert "`persist = false`" in f"{row.message} {row.fix}"
