@@ -154,9 +154,6 @@ class Client:
             self._connection.writer.close()
             self._connection = None
 
-    def forget_cookies(self) -> None:
-        self._cookies.clear()
-
     async def _exchange(self, connection: _Connection, method: str, path: str, body: bytes) -> Response:
         headers = [("Host", "lab"), ("Content-Length", str(len(body)))]
         if self._cookies:

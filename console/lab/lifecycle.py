@@ -29,8 +29,8 @@ def up(
 ) -> LabStatus:
     """Start a lab and wait until it is healthy; does nothing if it is already running.
 
-    An `owned` lab stops when this process ends, even if it is killed. In the lab of a demo, a drain lasts and
-    ends all requests: the load balancers have state files, and sticky clients leave after a short visit.
+    An `owned` lab stops when this process ends, even if it is killed. In the lab of a demo, the load balancers
+    have state files.
 
     Raises LabError if it could not be started; its processes and files were removed.
     """

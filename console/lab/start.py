@@ -1,6 +1,5 @@
 """Starts the processes of a lab in order, and waits until it is healthy."""
 
-import math
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -15,8 +14,6 @@ from console.lab.size import get_initial_sizes
 from console.lab.status import are_pools_up
 
 STEP_TIMEOUT_S = 60.0  # for each step; all of them take about 6 s on two cores
-DEMO_VISIT_S = 8.0
-"""How long a client of the demo keeps its cookie, and so stays with a drained server."""
 
 
 def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, is_demo: bool) -> None:
@@ -55,7 +52,7 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, is_
     wait_until("all application servers are UP on both load balancers", lambda: are_pools_up(layout))
     report_step("application servers are UP on both load balancers")
     if traffic:
-        _start_job(record, "traffic", str(DEMO_VISIT_S if is_demo else math.inf))
+        _start_job(record, "traffic")
         writes = layout.get_path(ledger.LEDGER_FILE)
         wait_until("a write is acknowledged", lambda: writes.exists() and writes.stat().st_size > 0)
         report_step("test traffic is running")

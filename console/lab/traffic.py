@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import math
 import os
 import sys
 import time
@@ -85,13 +84,7 @@ async def _tick(period_s: float, delay_s: float) -> AsyncIterator[None]:
         yield
 
 
-async def _forget_cookies_forever(client: Client, visit_s: float, delay_s: float) -> None:
-    """After each visit, it is a new client to the load balancer."""
-    async for _ in _tick(visit_s, delay_s):
-        client.forget_cookies()
-
-
-async def _run(layout: Layout, visit_s: float) -> None:
+async def _run(layout: Layout) -> None:
     frontends = list(layout.list_frontends())
     with layout.get_path(LEDGER_FILE).open("a", buffering=1, encoding="utf-8") as ledger:
         traffic = TrafficGenerator(ledger)
@@ -103,12 +96,9 @@ async def _run(layout: Layout, visit_s: float) -> None:
                 reader = Client(address, port)
                 tasks.create_task(traffic.write_forever(balancer, writer, write_after_s))
                 tasks.create_task(traffic.read_forever(balancer, reader, read_after_s))
-                if math.isfinite(visit_s):
-                    tasks.create_task(_forget_cookies_forever(writer, visit_s, visit_s * number / len(frontends)))
-                    tasks.create_task(_forget_cookies_forever(reader, visit_s, visit_s * number / len(frontends)))
             async for _ in _tick(STATS_PERIOD_S, 0.0):
                 write_atomically(layout.get_path(STATS_FILE), json.dumps(traffic.get_stats()), sync=False)
 
 
 if __name__ == "__main__":
-    asyncio.run(_run(load_record_in(Path(sys.argv[1])).layout, visit_s=float(sys.argv[2])))
+    asyncio.run(_run(load_record_in(Path(sys.argv[1])).layout))

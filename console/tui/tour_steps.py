@@ -51,7 +51,7 @@ def list_tour_steps(before: Snapshot) -> tuple[TourStep, ...]:
             command="drain app2",
             key_id="dashboard.drain",
             row="app2",
-            is_done=lambda now: _has_state(now, Admin.DRAIN),
+            is_done=lambda now: _has_state(now, Admin.DRAIN) or _has_state(now, Admin.MAINT),
         ),
         TourStep(
             goal="Return the server",

@@ -11,12 +11,6 @@ class CaveatCode(Enum):
     """Writes pause for one election."""
     UNTESTED_FILE = auto()
     """Clients may meet a fault in the files of a load balancer that no test has found."""
-    MISSING_SERVERS = auto()
-    """A load balancer that was down may lack servers that were added meanwhile."""
-    HELD_BACKEND = auto()
-    """A load balancer gets the clients of a backend whose servers are all held."""
-    FORGOTTEN_HOLDS = auto()
-    """A load balancer without a virtual address starts with the servers of its file, also with held ones."""
     UNPROVED_START = auto()
     """It only checks that the service runs, and not that the node answers."""
 

@@ -103,7 +103,7 @@ async def test_a_refusal_of_the_last_operation_rolls_back(
     async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
         before = things_of(session.snapshot)
-        *earlier, last = (step for step in plan.steps if not isinstance(step.op, Wait))
+        *earlier, last = (step for step in plan.steps if not isinstance(step.op, Wait) and not step.failure_warning)
         apply, to_refuse = type(last.op).apply, [last.op]
 
         async def refuse_once(operation: Operation, plugins: PluginInstances) -> None:

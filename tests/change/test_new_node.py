@@ -83,6 +83,8 @@ async def test_an_added_server_that_a_reload_removes_is_reported(tmp_path: Path)
         assert await run_plan(session, await plan_host(session, "add-server", "app4=app4")) is Outcome.DONE
         await session.reloader.reload()
         for balancer in ("lb1", "lb2"):
+            lines = world("growing").balancers[balancer].config_lines
+            del lines["app", "app4"], lines["web", "app4"]  # as a tool does that writes the file
             world("growing").reload(balancer)
         assert ("server-not-in-pool", "app4") in [(f.code, f.subject) for f in (await session.refresh()).findings]
 

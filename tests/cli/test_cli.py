@@ -154,7 +154,7 @@ def test_a_run_prints_events_and_writes_journal_records(tmp_path: Path, memory: 
     assert (code, len(out.splitlines())) == (0, 1)
     assert "  drain app2  done  " in out
     assert watchkeeper(tmp_path, "journal", "verify")[0] == 0
-    assert len(watchkeeper(tmp_path, "journal", "export")[1].splitlines()) == 9
+    assert len(watchkeeper(tmp_path, "journal", "export")[1].splitlines()) == 18
 
 
 def test_a_plan_hash_runs_only_that_plan(tmp_path: Path, memory: str) -> None:
@@ -164,15 +164,16 @@ def test_a_plan_hash_runs_only_that_plan(tmp_path: Path, memory: str) -> None:
     assert watchkeeper(tmp_path, *same, made["hash"])[0] == 0
 
 
-@pytest.mark.parametrize("command", ["run drain app2", "runbook run drain app1 app2"])
-def test_without_a_terminal_a_drain_also_reports_its_sticky_clients(tmp_path: Path, memory: str, command: str) -> None:
+@pytest.mark.parametrize("command", ["run drain app2", "run drain app2 --sticky keep", "runbook run drain app1 app2"])
+def test_a_drain_reports_sticky_clients_only_if_it_keeps_them(tmp_path: Path, memory: str, command: str) -> None:
     name = tomllib.loads(Path(memory).read_text())["name"]
     code, out, err = watchkeeper(tmp_path, *command.split(), "--reason=x", f"--confirm={name}", "--cluster", memory)
-    assert (code, "Sticky clients can still reach app2" in " ".join((out + err).split())) == (0, True)
+    assert (code, "Sticky clients can still reach app2" in " ".join((out + err).split())) == (0, "keep" in command)
 
 
 def test_the_last_json_line_of_a_drain_reports_its_sticky_clients(tmp_path: Path, memory: str) -> None:
-    _, out, _ = watchkeeper(tmp_path, "run", "drain", "app2", "--reason=x", "--yes", "--json", "--cluster", memory)
+    drain = ("run", "drain", "app2", "--sticky=keep")
+    _, out, _ = watchkeeper(tmp_path, *drain, "--reason=x", "--yes", "--json", "--cluster", memory)
     *earlier, last = (json.loads(line).get("note") for line in out.splitlines())
     assert (set(earlier), last) == ({None}, "Sticky clients can still reach app2. To move them, run `maint app2`.")
 
@@ -413,7 +414,7 @@ def test_an_invalid_time_is_exit_code_2(tmp_path: Path, memory: str) -> None:
 def test_persist_needs_no_value(tmp_path: Path, memory: str, words: tuple[str, ...]) -> None:
     code, out, err = watchkeeper(tmp_path, "plan", "maint", "app2", "--cluster", memory, "--json", *words)
     assert code == 0, err
-    assert "update app2 in the load balancers' configuration" in [step["does"] for step in json.loads(out)["steps"]]
+    assert "disable app2 in the configuration" in [step["does"] for step in json.loads(out)["steps"]]
 
 
 def test_without_persist_nothing_is_written_to_the_configuration(tmp_path: Path, memory: str) -> None:

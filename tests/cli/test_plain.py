@@ -50,7 +50,7 @@ def test_a_drain_in_a_script_is_confirmed_in_its_line_and_prints_its_events(tmp_
     code, out, _ = script(tmp_path, "drain app2 --reason 'a test' --yes", "servers app2", "journal", "timeline")
     assert code == 0
     assert "step 1: app2 is draining on lb1 (app, web) and lb2 (app, web)" in out
-    assert "pools lb1 drain/up, lb2 drain/up" in out
+    assert "pools lb1 maint/unknown, lb2 maint/unknown" in out
     assert "a test" in out
     assert "app2 is set to drain in app on lb1, was ready" in out
 

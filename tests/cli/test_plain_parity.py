@@ -233,7 +233,7 @@ def test_a_view_and_its_line_show_the_same_and_a_change_is_the_same(
     lines = ["drain app1 --reason x --yes", *(line for _, line, _ in VIEWS.values()), "wayback --reason x --yes"]
     outputs = by_lines(tmp_path / "lines", "parity", lines, monkeypatch)
     assert WORLDS_BY_NAME["parity"].command_log == by_key
-    assert len(by_key) == 8, "drained and ready again, in two backends of two load balancers"
+    assert len(by_key) == 16, "three states in two backends of two load balancers, and each file twice"
     for (_, line, words), output in zip(VIEWS.values(), outputs[1:], strict=False):
         assert words in output, line
 
@@ -275,7 +275,7 @@ def test_an_answer_to_a_running_change_is_an_option_of_its_line(
         tmp_path / "lines", "parity", [f"drain app2 --deadline 1 --at-deadline {choice} --reason x --yes"], monkeypatch
     )
     assert world.command_log == by_key
-    assert len(by_key) == {"wait": 4, "extend": 4}.get(choice, 8)
+    assert len(by_key) == {"end-sessions": 14, "undo": 8}.get(choice, 10)
 
 
 @pytest.mark.parametrize(("key", "verb"), [("r", "resume"), ("u", "undo"), ("c", "close")])

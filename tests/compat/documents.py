@@ -26,7 +26,7 @@ COMMANDS = {
     "plugins": "plugins --json",
     "raw": "raw app1 --json --cluster memory",
     "replay": "replay --json --cluster as-lab.toml",
-    "run": "run drain app3 --yes --reason compatibility --json --cluster memory",
+    "run": "run drain app3 --sticky keep --yes --reason compatibility --json --cluster memory",
     "runbook dry run": "runbook run nightly --dry-run --json --cluster memory",
     "runbook list": "runbook list --json",
     "status": "status --json --cluster memory",

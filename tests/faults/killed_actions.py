@@ -50,12 +50,12 @@ def lasting(snapshot: Snapshot) -> list[str]:
     return [member.name for member in secondaries(snapshot) if member.name != "db4"]
 
 
-def in_pools(admin: Admin) -> Case:
+def in_pools(action: str, admin: Admin) -> Case:
     """drain, maint and ready."""
     before = (Admin.DRAIN, Admin.MAINT) if admin is Admin.READY else (Admin.READY,)
     return Case(
-        str(admin),
-        str(admin),
+        action,
+        action,
         lambda snapshot, chance: any_of(servers(snapshot, *before), chance),
         lambda now, asked: now.admins(asked[0]) == {str(admin)},
     )

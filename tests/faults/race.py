@@ -23,7 +23,7 @@ from tests.faults.victim import BUSY, Victim, without_hosts
 from tests.guard import guard_this_run
 
 SERVER = "app2"
-WHO = ("lease held by", "last changed: ", "drained by ")
+WHO = ("lease held by", "last changed: ", "put into maintenance by ")
 """What a console says of the one that was first: it has the lease, had it, or holds the server."""
 
 

@@ -16,6 +16,7 @@ from console.presentation.short_plan import describe_step, present_short_plan
 from console.values.abridged import Abridged, abridge
 from console.values.outcome import Outcome
 from tests.change.action_cases import Example, parametrize_examples, start_confirmed
+from tests.change.engine.runs import DRAIN_ONLY
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
@@ -94,7 +95,7 @@ async def test_a_run_ends_with_what_clients_got_said_once(tmp_path: Path) -> Non
 async def test_a_failed_run_marks_its_steps_and_gives_the_reason_once(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 3)
-        run = session.start(session.make_plan("drain", "app2", {"deadline": 2}), Confirmation("a test"))
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 2, **DRAIN_ONLY}), Confirmation("a test"))
         async for event in run.follow():
             if event.choices:
                 assert read(present_status(run, WIDTH, event.at)).startswith("► Step 2 of 2 ━")

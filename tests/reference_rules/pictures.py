@@ -78,6 +78,7 @@ def picture(state: State) -> Snapshot:
     return Snapshot(
         cluster="model",
         at=AT,
+        persists_changes=False,  # the model has no configuration files
         app_servers=tuple(_server(number, server, answering) for number, server in enumerate(state.servers)),
         balancers=tuple(_balancer(number, balancer) for number, balancer in enumerate(state.balancers)),
         replica_set=ReplicaSet(

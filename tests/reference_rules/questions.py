@@ -161,7 +161,8 @@ def _make_plugins() -> PluginInstances:
 TABLE = (
     Question("step-down", "set", reference.step_down),
     Question("step-down", "successor"),
-    Question("drain", "server", reference.drain),
+    Question("drain", "server", reference.drain_all_clients),
+    Question("drain", "server", reference.drain, {"sticky": "keep"}),
     Question("maint", "server", reference.maint),
     Question("ready", "server", reference.ready),
     Question("remove-server", "server", reference.maint),

@@ -107,6 +107,12 @@ def drain(state: State, target: int) -> str:
     return _balancers(state, target) or _others_left(state, target, _takes_new)
 
 
+def drain_all_clients(state: State, target: int) -> str:
+    """Can the server safely get no clients at all? Only maintenance moves those that are pinned to it."""
+    is_sticky = any(place.sticky for place in state.servers[target].places)
+    return maint(state, target) if is_sticky else drain(state, target)
+
+
 def maint(state: State, target: int) -> str:
     """Can the server safely be put into maintenance everywhere?"""
     return _balancers(state, target) or _others_left(state, target, gets_clients)

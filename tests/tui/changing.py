@@ -9,6 +9,7 @@ from console.change.engine.run import Confirmation, Run
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World, world
+from tests.change.engine.runs import DRAIN_ONLY
 from tests.change.memory_session import memory_session
 from tests.tui.driver import Driver, drive, make_console
 
@@ -26,7 +27,7 @@ async def changing(folder: Path, name: str, deadline_s: int = 60) -> AsyncIterat
     world(name).set_sessions("app2", 3)
     async with drive(app) as pilot:
         session = app.feed.session
-        plan = session.make_plan("drain", "app2", {"deadline": deadline_s})
+        plan = session.make_plan("drain", "app2", {"deadline": deadline_s, **DRAIN_ONLY})
         yield pilot, session.start(plan, Confirmation("a test")), world(name)
 
 

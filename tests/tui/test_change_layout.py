@@ -25,7 +25,7 @@ def list_visible_tiers(pilot: Driver) -> list[str]:
 @pytest.mark.parametrize(
     ("snapshot", "action", "target", "transitions"),
     [
-        (calm(), "drain", "app2", ("app2 ready → drain",)),
+        (calm(), "drain", "app2", ("app2 ready → maint",)),
         (calm(), "restart", "app2", ()),
         (calm(), "restart", "db1", ("db1 PRIMARY → SECONDARY", "db2 SECONDARY → PRIMARY")),
         (with_spare(calm()), "add-secondary", "db4", ("db4 spare → SECONDARY",)),

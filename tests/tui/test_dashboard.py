@@ -49,7 +49,7 @@ async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() ->
         await pilot.pause()
         now = pilot.read("now")
         assert "Drain app2" in now
-        assert "step 2 of 2" in now
+        assert "step 2 of 5" in now
         assert "8 sessions left" in now
         session._baseline = run, Baseline(snapshot=calm(), samples=())
         session.end(Outcome.DONE, "done")

@@ -69,17 +69,19 @@ async def test_an_option_is_offered_as_soon_as_it_applies(monkeypatch: pytest.Mo
 
 
 async def test_the_plan_names_the_field_and_not_the_option() -> None:
-    async with opened(StillSession(with_pools(calm(), "app2", sticky=True))) as pilot:
+    async with opened(StillSession(with_pools(calm(), "app2", long_connections="WebSockets", sessions=2))) as pilot:
         pilot.app.navigator.open_plan("drain", "app2")
-        await pilot.see('sticky session can still reach app2. To move them, use "move" in the field sticky.')
+        await pilot.see('"end-sessions" in the field at-deadline ends those')
         await pilot.press("ctrl+e")
-        await pilot.see('To move them to other servers, use "move" in the field sticky.')
+        await pilot.see('"end-sessions" in the field at-deadline ends those')
 
 
 async def test_a_plan_without_a_form_says_where_the_field_is() -> None:
-    plan = StillSession(with_pools(calm(), "app2", sticky=True)).make_plan("drain", "app2")
+    plan = StillSession(with_pools(calm(), "app2", long_connections="WebSockets", sessions=2)).make_plan(
+        "drain", "app2"
+    )
     words = " ".join(word for line in draw_short_plan(plan, 120) for word in line.plain.split())
-    assert 'To move them, use "move" in the field sticky of a new plan.' in words
+    assert '"end-sessions" in the field at-deadline of a new plan' in words
 
 
 @pytest.mark.real_time

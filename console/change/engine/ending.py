@@ -47,7 +47,7 @@ class SignalKind(Enum):
     CLIENTS_FAIL = auto()
     """After the last step, as are the following ones."""
     CLIENTS_MISSED = auto()
-    """The steps have not reached the load balancer that has the clients."""
+    """The steps have not reached the load balancer that has the clients, or its next reload would undo them."""
     DETOUR_FOUND = auto()
     """The run is resumed after its detour was taken."""
 
@@ -180,7 +180,8 @@ def _choose_for_failed_move(plan: Plan, number: int, failure: str) -> Ending:
 
 def _choose_for_failing_server(plan: Plan, number: int, failure: str) -> Ending:
     """Rule 3, for an application server."""
-    rolls_all_back = plan.effect.returns_to_service or plan.steps[number - 1].undo is None
+    step = plan.steps[number - 1]
+    rolls_all_back = plan.effect.returns_to_service or step.undo is None or step.op.writes_only_files
     return Ending(Reaction.ROLL_BACK if rolls_all_back else Reaction.TAKE_SERVER_OUT, failure, blames_server=True)
 
 
@@ -211,7 +212,8 @@ def _choose_after_last_step(plan: Plan, signal: Signal) -> Ending:
         return Ending(Reaction.RETURN_TO_DOWNTIME, signal.message)
     if _can_rollback_help(plan, last, signal):
         return Ending(Reaction.ROLL_BACK_AND_MEASURE, f"{signal.message} after the last step")
-    if signal.do_other_servers_work and plan.steps[-1].op.new_admin_state is Admin.READY:
+    changes = [step.op for step in plan.steps if not step.op.writes_only_files]
+    if signal.do_other_servers_work and changes and changes[-1].new_admin_state is Admin.READY:
         return _choose_for_failing_server(plan, last, f"{signal.message} since {plan.target} has returned")
     return Ending(Reaction.KEEP_AND_SUGGEST_WAY_OUT, signal.message)
 

@@ -40,6 +40,8 @@ class RunEnder:
         """The remaining steps are left out."""
         self.warnings: list[str] = []
         """On the failed steps after which the run has continued."""
+        self.is_volatile = False
+        """One of the warnings says that a reload can revert the change."""
         self._run = run
         self._cluster = cluster
         self._guards = guards
@@ -83,6 +85,7 @@ class RunEnder:
                 return Outcome.DONE, f"{self._run.plan.title}: done, but {reason}"
             case Reaction.CONTINUE_WITH_WARNING:
                 self.warnings.append(reason)
+                self.is_volatile |= self._run.plan.steps[number - 1].op.writes_only_files
                 return None
             case Reaction.STOP_ON_REQUEST:
                 return await self._stop_on_request(last)
@@ -217,9 +220,10 @@ class RunEnder:
         return Outcome.PARTIAL, reduce(join_sentences, [reason, state, way_on])
 
     def _keep_all_steps(self, problem: str) -> RunResult:
+        state = "the change is" if self.is_volatile else "all steps are"
         self.are_all_steps_kept = True
         self._run.stopped_by_guard = True
-        return Outcome.PARTIAL, f"{self._run.plan.title}: all steps are in effect, but {problem}"
+        return Outcome.PARTIAL, f"{self._run.plan.title}: {state} in effect, but {problem}"
 
     async def _stop_on_request(self, done: int) -> RunResult:
         run = self._run

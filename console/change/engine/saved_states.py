@@ -5,24 +5,23 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
 from console.change.operations.pools.operations import RemoveSavedStates
-from console.cluster.snapshot import Health, PoolMember, Snapshot
+from console.change.operations.pools.persist_option import promises_to_last
+from console.change.values.plan import Plan
+from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 from console.ports.protocols import Refused, SavesStates
 
 
 async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
-    """Update those of stopped load balancers; return what was not saved, for the outcome. Raises JournalError."""
+    """Update those of stopped load balancers; return what has failed, for the outcome. Raises JournalError."""
     snapshot = cluster.poller.snapshot()
     server = snapshot.find_server_of_service(run.plan.target)
     if server is None or not any(step.op.changed_balancers for step in run.plan.steps):
         return ""
-    target = server.name
     message = ""
     for name in (balancer.name for balancer in snapshot.balancers if balancer.health is Health.DOWN):
         if problem := await _release_serving_servers(name, cluster, OperationSender(run, cluster, lock)):
             message += f"; the state file of {name} was not updated: {problem}"
-    if _describe_unsaved_state(snapshot, target):  # the last read may have begun before the write
-        message += _describe_unsaved_state(await cluster.poller.refresh(background=False), target)
     return message
 
 
@@ -45,12 +44,27 @@ async def _release_serving_servers(name: str, cluster: LiveCluster, sender: Oper
     return "" if answer.accepted else answer.message
 
 
-def _describe_unsaved_state(snapshot: Snapshot, target: str) -> str:
-    server = snapshot.find_app_server(target)
-    names = [entry.balancer for entry in server.known_pool_entries if _is_unsaved(entry)] if server else []
-    return f"; not saved on {join_names(names)}, so a reload can revert it" if names else ""
+async def describe_unsaved_state(plan: Plan, cluster: LiveCluster) -> str:
+    """Why the next reload would change the state of the run's server; empty if it would not, or if that was known."""
+    if not _list_unsaved_entries(plan, cluster.poller.snapshot()):
+        return ""
+    # The last read may have begun before the write.
+    if not (entries := _list_unsaved_entries(plan, await cluster.poller.refresh(background=False))):
+        return ""
+    balancers = join_names(entry.balancer for entry in entries)
+    return f"the state was not saved on {balancers}, so a reload can revert it. `watchkeeper check` shows what to do"
 
 
-def _is_unsaved(entry: PoolMember) -> bool:
-    saved = entry.saved
-    return saved is not None and not saved.is_foreign and (saved.admin is None or entry.differs_from_saved)
+def _list_unsaved_entries(plan: Plan, snapshot: Snapshot) -> list[PoolMember]:
+    server = _find_changed_server(plan, snapshot)
+    entries = server.known_pool_entries if server else []
+    if not promises_to_last(plan, snapshot):
+        return [entry for entry in entries if entry.differs_from_saved and entry.needs_saving]
+    return [
+        e for e in entries if e.saved and not e.saved.is_foreign and (e.saved.admin is None or e.differs_from_saved)
+    ]
+
+
+def _find_changed_server(plan: Plan, snapshot: Snapshot) -> AppServer | None:
+    sets_state = any(step.op.new_admin_state for step in plan.steps)
+    return snapshot.find_server_of_service(plan.target) if sets_state else None

@@ -221,7 +221,7 @@ class ServiceGuard:
         if not returns_node(plan) or any(step.op.interrupts_service for step in unproved):
             return False
         unsent = [step.op for step in plan.steps[self._run.step :]]
-        if self._returned:  # such as the line of `ready --persist`
+        if self._returned:  # such as the line that makes its return last
             return bool(unsent)
         return any(op.started_service or op.new_admin_state is Admin.READY or op.moves_virtual_address for op in unsent)
 

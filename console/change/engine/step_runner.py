@@ -21,11 +21,13 @@ from console.change.engine.rollback import Rollback
 from console.change.engine.run import Run
 from console.change.engine.run_ender import CHECK_CLUSTER_HINT, RunEnder, RunResult
 from console.change.engine.run_guards import RunGuards
+from console.change.engine.saved_states import describe_unsaved_state
 from console.change.engine.state_keeper import StateKeeper
 from console.change.engine.step_prover import ServiceDegraded, StepProver
 from console.change.operations.members.handover import adopt_present_primary
 from console.change.operations.members.long_writes import CUT_OFF
 from console.change.operations.pools.failed_servers import returns_failed_server
+from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.events import join_sentences
 from console.change.values.plan import Detour, Step
 from console.change.values.proof import ProofResult
@@ -166,8 +168,20 @@ class StepRunner:
         if plan.steps and (result := await self._measure_after_last_step()).failure:
             do_others_work = result.do_some_succeed and self._are_other_servers_serving()
             return Signal(SignalKind.CLIENTS_FAIL, result.failure, do_other_servers_work=do_others_work)
-        missed = describe_missed_clients(plan, self._cluster.poller.snapshot())
+        missed = describe_missed_clients(plan, self._cluster.poller.snapshot()) or await self._describe_volatility()
         return Signal(SignalKind.CLIENTS_MISSED, missed) if missed else None
+
+    async def _describe_volatility(self) -> str:
+        """Why a reload would undo the change. That must not stop the return of the next server after a downtime."""
+        plan = self._run.plan
+        if unsaved := await describe_unsaved_state(plan, self._cluster):
+            self.ender.warnings.append(unsaved)
+            self.ender.is_volatile = True
+        ends_downtime = DOWNTIME_PARAMETER in plan.parameters and plan.effect.returns_to_service
+        if ends_downtime or not self.ender.is_volatile:
+            return ""
+        text = reduce(join_sentences, self.ender.warnings)
+        return text[0].lower() + text[1:]
 
     async def _measure_after_last_step(self) -> ClientResult:
         """What clients get now. The requests of the first server after a downtime count from the start or resume."""

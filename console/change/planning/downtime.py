@@ -16,7 +16,6 @@ from msgspec.structs import replace
 
 from console.change.actions.nodes.installation_checks import check_same_files
 from console.change.actions.pools.checks import check_capacity, check_health
-from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.operation import Operation
 from console.change.values.plan import Check, Plan, merge_checks
@@ -29,14 +28,12 @@ from console.cluster.routing.downtime import (
 )
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.text import join_names
 
 FAIL_OPEN_PROBLEM = "not possible, because some load balancers send to all servers when all fail their checks"
 CLOSE_SITE_FIX = "use the bundled runbook update-with-downtime, which says how to close the site"
 
 
 def apply_downtime_rules(snapshot: Snapshot, plan: Plan) -> Plan:
-    plan = replace(plan, checks=(*plan.checks, *_check_skipped_lines(snapshot, plan)))
     server = snapshot.find_app_server(plan.target)
     is_stage = DOWNTIME_PARAMETER in plan.parameters
     ends_in_maint = plan.hold is not None and plan.hold.admin_state is Admin.MAINT and not plan.hold.service_stopped
@@ -69,20 +66,6 @@ def _check_return(snapshot: Snapshot, plan: Plan, server: AppServer) -> Iterator
         checks += (check_health(snapshot, other) for other in pooled if other is not server)
     fix = f"correct this, or run `ready {server.name}` outside the runbook to return without this check"
     yield from (replace(check, fix=fix) if check.is_blocking else check for check in checks)
-
-
-def _check_skipped_lines(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
-    """A load balancer that a return leaves out keeps the line that the downtime has written."""
-    hold = snapshot.find_hold(plan.target)
-    if plan.effect is Effect.READY and hold and hold.is_persisted and (skipped := find_skipped_balancers(snapshot)):
-        yield Check(
-            name=f"configuration of {join_names(skipped)}",
-            ok=False,
-            actual=f"keeps {plan.target} disabled, so each reload there takes it out of service",
-            expected="as before the downtime",
-            fix=f"when {join_names(skipped)} can be reached again, run `ready {plan.target} --persist yes`",
-            is_warning_only=True,
-        )
 
 
 def _warn_of_clients(snapshot: Snapshot, plan: Plan) -> Plan:

@@ -10,7 +10,8 @@
 | changes a priority, or moves the Primary | `set-priority`, `step-down` |
 | changes a size while the service runs    | `resize`, `resize-oplog`    |
 
-The actions keep their checks, so that no second list of checks can fall behind them.
+The actions keep their checks, so that no second list of checks can fall behind them. Whether a change lasts is no
+matter of one operation, so they are planned with `--persist no`.
 """
 
 from collections.abc import Iterator, Mapping
@@ -21,6 +22,7 @@ from console.change.actions.members.candidate import MAX_VOTERS
 from console.change.actions.members.configuration import check_reconfig, check_write_concern, list_even_voter_risks
 from console.change.actions.nodes.service import ABSENCE_PARAMETER, can_redirect_traffic, find_node
 from console.change.actions.pools.checks import check_health
+from console.change.actions.pools.servers import list_exact_state_options
 from console.change.operations.balancers.checks import check_handover
 from console.change.operations.balancers.operations import StartOrStopFailoverService
 from console.change.operations.maintenance.operations import ResizeOplog
@@ -30,6 +32,7 @@ from console.change.operations.members.stop_checks import check_state_allows_sto
 from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.operations import Resize, StartOrStopService
 from console.change.operations.pools.operations import SetAdminState, SetWeights, to_backend_server
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.operations.pools.proofs import find_pool_member
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.grading import grade_no_change, grade_operation
@@ -86,7 +89,9 @@ class EquivalentPlanner(Immutable, kw_only=True):
         if node.service_state is ServiceState.STOPPED or is_idle_balancer:
             return
         absence_s = self.plan.parameters.get(ABSENCE_PARAMETER.name, ABSENCE_PARAMETER.default)
-        plan = self._make_plan("stop", name, {ABSENCE_PARAMETER.name: absence_s, KEEP_AWAY_PARAMETER.name: NO})
+        plan = self._make_plan(
+            "stop", name, {ABSENCE_PARAMETER.name: absence_s, KEEP_AWAY_PARAMETER.name: NO, **TEMPORARY}
+        )
         if (member := self.predicted.find_member(name)) and is_seen_up(member):
             state_check = check_state_allows_stop(member)
             plan = replace(plan, checks=tuple(check for check in plan.checks if check != state_check))
@@ -94,7 +99,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
 
     def _plan_start(self, name: str) -> Iterator[Plan]:
         if find_node(self.observed, name).service_state is not ServiceState.RUNNING:
-            yield self._make_plan("start", name)
+            yield self._make_plan("start", name, TEMPORARY if self.observed.find_app_server(name) else {})
 
     def _plan_failover(self, op: StartOrStopFailoverService) -> Iterator[Plan]:
         observed = find_failover_status(self.observed, op.node)
@@ -123,7 +128,9 @@ class EquivalentPlanner(Immutable, kw_only=True):
         name = self._find_changed_server(op)
         server = self.predicted.find_app_server(name)
         for action, lets_clients_in in actions.items():
-            plan = self.planner(self._keep_balancers_unread(), action, name, select_downtime_mark(self.plan.parameters))
+            options = {**dict(list_exact_state_options(Admin(action))), **TEMPORARY}
+            parameters = {**options, **select_downtime_mark(self.plan.parameters)}
+            plan = self.planner(self._keep_balancers_unread(), action, name, parameters)
             # A new drain would leave a server that is down in maintenance. This operation cannot.
             yield (
                 replace(plan, checks=(*plan.checks, check_health(self.predicted, server)))
@@ -146,7 +153,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
     def _plan_weight(self, op: SetWeights) -> Iterator[Plan]:
         entries = ((find_pool_member(self.predicted, location), weight) for location, weight in op.weights)
         if changed := [weight for entry, weight in entries if entry and entry.weight != weight]:
-            yield self._make_plan("set-weight", self.plan.target, {"weight": min(changed)})
+            yield self._make_plan("set-weight", self.plan.target, {"weight": min(changed), **TEMPORARY})
 
     def _plan_configuration(self, op: Reconfigure) -> Iterator[Plan]:
         checks = check_reconfig(self.observed.replica_set)

@@ -9,12 +9,13 @@ from console.change.actions.members.tagged_reads import warn_of_lost_tags
 from console.change.actions.nodes.boot_check import check_start_at_boot
 from console.change.actions.nodes.installation_checks import add_installation_checks
 from console.change.actions.nodes.preparation import add_preparation_check
-from console.change.actions.pools import persist
+from console.change.actions.pools.bypasses import warn_of_bypasses
 from console.change.actions.pools.ended_sessions import warn_of_ended_sessions
 from console.change.journal.record import format_user_at_host
 from console.change.operations.members.long_writes import warn_of_long_writes
 from console.change.operations.pools.abilities import check_capabilities
 from console.change.operations.pools.failed_servers import warn_of_failed_server
+from console.change.operations.pools.persist_option import NO, PERSIST_PARAMETER
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.operations.pools.traffic_notes import list_kept_connection_notes
 from console.change.planning.downtime import apply_downtime_rules
@@ -62,6 +63,7 @@ def make_plan(
     plan = _warn_of_neighbours(snapshot, plan)
     plan = warn_of_long_writes(snapshot, plan)
     plan = warn_of_ended_sessions(snapshot, plan)
+    plan = warn_of_bypasses(snapshot, plan)
     plan = replace(plan, notes=(*plan.notes, *list_kept_connection_notes(snapshot, plan)))
     plan = warn_of_dependent_clients(snapshot, plan)
     plan = warn_of_lost_tags(snapshot, plan)
@@ -92,9 +94,10 @@ def find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     """The action that restores the state before the plan; None if there is none, or if that state was mixed."""
     reverse = find_action(plan.action).find_reversal
     reversal = reverse(plan, drop_pools_of_skipped_balancers(before)) if reverse else None
-    persists = persist.is_persist_requested(plan.parameters)
-    if reversal and persists and persist.PERSIST_PARAMETER in find_action(reversal.action).parameters:
-        return replace(reversal, parameters=(*reversal.parameters, (persist.PERSIST_PARAMETER.name, persist.YES)))
+    option = PERSIST_PARAMETER.name
+    is_temporary = plan.parameters.get(option) == NO
+    if reversal and is_temporary and any(each.name == option for each in find_action(reversal.action).parameters):
+        return replace(reversal, parameters=(*reversal.parameters, (option, NO)))
     return reversal
 
 

@@ -17,7 +17,6 @@ from msgspec.structs import replace
 
 from console.change.actions.members.member_settings import choose_parameters_like, describe_special_settings
 from console.change.actions.pools.add_server import LIKE_PARAMETER, list_backends_without_server
-from console.change.actions.pools.persist import PERSIST_PARAMETER, YES
 from console.change.operations.members.member_state import HEALTHY_STATES
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.replacement.machines import NodePair, Replacement, list_switch_off_warnings
@@ -30,8 +29,6 @@ from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.text import join_names
 from console.cluster.views import MemberConfig
 from console.values.immutable import Immutable
-
-PERSIST = {PERSIST_PARAMETER.name: YES}
 
 
 class Task(Enum):
@@ -163,7 +160,7 @@ def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[
 def _add_server(snapshot: Snapshot, pair: NodePair) -> ReplacementStep:
     """After the old server has left, the new one is its own model, for a load balancer that lacks it."""
     name = pair.new
-    step = ReplacementStep(f"Add the server {name}", action="add-server", target=name, parameters=PERSIST)
+    step = ReplacementStep(f"Add the server {name}", action="add-server", target=name)
     server = snapshot.find_app_server(name)
     candidates = filter(None, (snapshot.find_app_server(pair.old), server))
     model = next((each for each in candidates if each.known_pool_entries), None)
@@ -174,17 +171,17 @@ def _add_server(snapshot: Snapshot, pair: NodePair) -> ReplacementStep:
     readable = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     lacking = {balancer for balancer, _ in list_backends_without_server(snapshot, name, model)}
     if server is None or not server.entries or lacking & readable:
-        return replace(step, parameters={**PERSIST, LIKE_PARAMETER.name: model.name})
+        return replace(step, parameters={LIKE_PARAMETER.name: model.name})
     if server.is_serving:
         return replace(step, is_done=True)
     if server.admin_states != {Admin.READY}:
-        return replace(step, action="ready", parameters={}, note=f"{name} is in the backends, but out of service.")
+        return replace(step, action="ready", note=f"{name} is in the backends, but out of service.")
     return replace(step, obstacle=f"{name} is in the backends, but serves no clients. See `logs {name}`.")
 
 
 def _remove_server(snapshot: Snapshot, name: str) -> ReplacementStep:
     is_removed = not is_in_use(snapshot, name, "app")
-    step = ReplacementStep(f"Remove the server {name}", is_removed, "remove-server", name, PERSIST)
+    step = ReplacementStep(f"Remove the server {name}", is_removed, "remove-server", name)
     server = drop_pools_of_skipped_balancers(snapshot).find_app_server(name)
     if not is_removed and not (server and server.entries) and (skipped := find_skipped_balancers(snapshot)):
         return replace(

@@ -10,7 +10,6 @@
 from collections.abc import Iterator
 from itertools import dropwhile
 
-from console.change.actions.pools.downtime_lines import can_write_lines, list_forgetful_entries
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.server_conditions import list_pooled_servers, list_reachable_servers
 from console.change.runbook.stage_keys import find_stage_position
@@ -57,6 +56,8 @@ def is_confirmed_by_consent(plan: Plan, progress: RunbookProgress) -> bool:
 def list_downtime_facts(snapshot: Snapshot) -> Iterator[str]:
     """What the operator needs to know at each question."""
     yield _describe_service(snapshot)
+    if names := [balancer.name for balancer in snapshot.balancers if balancer.health is not Health.UP]:
+        yield f"a start of {join_names(names, 'or')} outside the console can let clients in"
     if names := [each.node for each in snapshot.installations if each.runs_background_tasks]:
         yield f"background tasks are set up on {join_names(names)}"
     known = {each.node for each in snapshot.installations if each.runs_background_tasks is not None}
@@ -69,22 +70,6 @@ def list_downtime_facts(snapshot: Snapshot) -> Iterator[str]:
                 servers_by_version.setdefault(item.value, []).append(installation.node)
     for version, names in servers_by_version.items():
         yield f"version {version} was last seen on {join_names(names)}"
-
-
-def list_restart_facts(snapshot: Snapshot) -> Iterator[str]:
-    """What the restart of a load balancer would do to the downtime; the operator reads this before the consent."""
-    written = set()
-    forgetful = {balancer.name for balancer in snapshot.balancers if balancer.health is not Health.UP}
-    for server in list_pooled_servers(snapshot):
-        balancers = {entry.balancer for entry in list_forgetful_entries(snapshot, server)}
-        if can_write_lines(snapshot, server):
-            written |= balancers
-        else:
-            forgetful |= balancers
-    if names := written - forgetful:
-        yield f"the configuration of {join_names(names)} will disable the servers, so a restart there lets no client in"
-    if forgetful:
-        yield f"a start or reload of {join_names(forgetful, 'or')} can let clients in; see `help drain-a-server`"
 
 
 def describe_stopped_downtime(snapshot: Snapshot, progress: RunbookProgress) -> str:

@@ -16,7 +16,7 @@ from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook, fill_placeholders
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title, list_stage_positions
 from console.change.values.action import ParameterValue, ReverseAction
-from console.change.values.former_defaults import FORMER_DEFAULTS
+from console.change.values.former_defaults import FORMER_DEFAULTS, FORMER_DOWNTIME_DEFAULTS
 from console.change.values.plan import PlanError
 from console.cluster.text import pluralize
 from console.ports.protocols import MALFORMED
@@ -236,7 +236,8 @@ def _fill_in_former_defaults(runbook: Runbook, values: Mapping[str, ParameterVal
     for _, _, stage in list_stage_positions(runbook):
         if stage.action:
             given = {name: text for name, text in stage.parameters.items() if fill_placeholders(str(text), values)}
-            stage.parameters |= find_action(stage.action).complete_options(given, FORMER_DEFAULTS)
+            defaults = FORMER_DOWNTIME_DEFAULTS if stage.downtime else FORMER_DEFAULTS
+            stage.parameters |= find_action(stage.action).complete_options(given, defaults)
 
 
 def _make_progress(start: events.RunbookBegan, record: Record) -> RunbookProgress:

@@ -84,7 +84,7 @@ def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Sn
 
 def _make_lasting_proof(plan: Plan, progress: RunbookProgress, snapshot: Snapshot) -> Proof | None:
     """Without the stop of its target, because a reboot may start that again."""
-    steps = [step for step in plan.main_steps if not _stops_target(plan, step)]
+    steps = [step for step in plan.main_steps if not _stops_target(plan, step) and not step.op.writes_only_files]
     proof = steps[-1].op.make_recheck_proof(steps[-1].proof) if steps else None
     lasting: Proof | None = drop_balancers(proof, _list_withdrawn_balancers(progress, snapshot), substitute=None)
     return lasting

@@ -12,7 +12,7 @@ from console.change.runbook.conditions import (
     VERSION_PARAMETER,
     find_host,
 )
-from console.change.runbook.downtime import list_downtime_facts, list_restart_facts
+from console.change.runbook.downtime import list_downtime_facts
 from console.change.runbook.machines import list_nodes_in_service, list_possible_nodes_in_service
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
@@ -49,8 +49,7 @@ def _get_host_name(snapshot: Snapshot, task: StageTask) -> str:
 def describe_target(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> tuple[str, ...]:
     """What the operator needs to know about the target during a manual task."""
     if progress.runbook.has_downtime:
-        restart_facts = list_restart_facts(snapshot) if task.stage.asks_for_downtime else ()
-        return (*list_downtime_facts(snapshot), *restart_facts)
+        return tuple(list_downtime_facts(snapshot))
     return tuple(_list_facts(snapshot, task, progress)) if task.target else ()
 
 

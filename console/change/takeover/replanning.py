@@ -32,9 +32,6 @@ def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: st
     plan = make_plan(plugins, before, action, target, find_action(action).complete_options(given.parameters))
     if plan.blocking_checks:
         raise PlanError(describe_blocking_checks(plan.blocking_checks))
-    if plan.hold and plan.hold.is_persisted and hash_steps(plan) != given.steps_hash:
-        # Version 0.6.0 wrote no lines for a downtime.
-        plan = replace(plan, steps=plan.steps[:-1], hold=replace(plan.hold, is_persisted=False))
     if hash_steps(plan) != given.steps_hash:
         raise PlanError("this console plans other steps than the one that started it")
     return plan

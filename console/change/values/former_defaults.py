@@ -18,6 +18,8 @@ UNSTORED_OPTIONS: Options = {
 }
 """The values that a stored plan has if it does not name these options."""
 FORMER_DEFAULTS: Options = {**UNSTORED_OPTIONS, "absence": 120.0, "period": 60, "votes": 1}
+FORMER_DOWNTIME_DEFAULTS: Options = {**FORMER_DEFAULTS, "persist": "yes"}
+"""For the stages of a planned downtime, which have always written the configuration of the load balancers."""
 
 
 def omit_unstored_options(options: Options) -> dict[str, str | int | float]:

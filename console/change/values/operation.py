@@ -25,6 +25,8 @@ class Operation:
     moves_virtual_address: ClassVar[bool] = False
     changes_size: ClassVar[bool] = False
     """It changes the size of a node, which is only read while a run needs it."""
+    writes_only_files: ClassVar[bool] = False
+    """It makes a change last, and has no effect on clients itself."""
     has_unreadable_effect: ClassVar[bool] = False
     """No read shows its effect, so the later steps of its run are judged with its prediction."""
 

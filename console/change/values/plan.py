@@ -163,7 +163,7 @@ class Step(Immutable, kw_only=True):
     undo_failure_stops_rollback: bool = field(name="bears", default=False)
     """If the rollback of this step fails, earlier steps are not rolled back."""
     failure_warning: str = ""
-    """If it is set, a failure of this step rolls nothing back, and the result has this sentence."""
+    """If it is set, a failure of this step rolls nothing back: the run continues, and ends with this sentence."""
     keeps_away: bool = False
     """It lowers the priority of a member, so that this member causes no election of its own."""
     hands_back: bool = False

@@ -30,7 +30,7 @@ OPT_IN_NOTE = f"Off until you delete `{OPT_IN_PREFIX}` before them:"
 NEW_HOST_ROLES = ("member", "app")
 ACCESS_LEVEL_DESCRIPTIONS = {
     Use.READ_ONLY: "all views, no changes",
-    Use.OPERATOR: "also drain, ready, maint, weights, step-down, stop, start and restart",
+    Use.OPERATOR: "also drain, ready, maint, step-down, stop, start and restart",
     Use.ADMINISTRATOR: "all actions",
 }
 

@@ -6,5 +6,5 @@ from tests.faults.killed_actions import in_pools
 
 CASE = ActionCase(
     examples=(Example("app1", reverse="ready app1"),),
-    kills=(in_pools(Admin.MAINT),),
+    kills=(in_pools("maint", Admin.MAINT),),
 )

@@ -5,6 +5,6 @@ from tests.change.action_cases import ActionCase, Example
 from tests.faults.killed_actions import in_pools
 
 CASE = ActionCase(
-    examples=(Example("app1", reverse="drain app1", after="drain"),),
-    kills=(in_pools(Admin.READY),),
+    examples=(Example("app1", reverse="maint app1", after="drain"),),
+    kills=(in_pools("ready", Admin.READY),),
 )

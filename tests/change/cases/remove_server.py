@@ -7,7 +7,7 @@ from tests.faults.killed_actions import Case, any_of, servers
 CASE = ActionCase(
     examples=(
         Example("app1", reverse="add-server app1"),
-        Example("app1", {"persist": "yes"}, "add-server app1 --persist yes"),
+        Example("app1", {"persist": "no"}, "add-server app1 --persist no"),
     ),
     kills=(
         Case(

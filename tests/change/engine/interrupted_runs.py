@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from console.change.journal import Journal, Record
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
 from plugins.memory import World
@@ -23,7 +24,8 @@ class Whole:
 
 async def whole(state_dir: Path, action: str, target: str) -> Whole:
     async with memory_session(state_dir) as (session, world):
-        run = session.start(session.make_plan(action, target), YES)
+        options = TEMPORARY if action == "maint" else {}  # `tell` writes no configuration
+        run = session.start(session.make_plan(action, target, options), YES)
         assert await finished(run) is Outcome.DONE
         assert session.journal
         return Whole(session.cluster, list(session.journal.read_records()), list(world.command_log))

@@ -21,6 +21,8 @@ from plugins.memory import World
 YES = Confirmation("a test")
 NAMED = Confirmation("a test", "app2")
 RUN_LIMIT_S = 300.0
+DRAIN_ONLY = {"sticky": "keep", "persist": "no"}
+"""With these options, a drain has only two steps: it sets the state drain, and waits."""
 
 
 async def finished(run: Run) -> Outcome:

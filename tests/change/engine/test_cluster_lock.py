@@ -24,6 +24,7 @@ from console.values.outcome import Outcome
 from plugins.memory import World
 from tests.change.engine.altered_plans import make_step, start_steps
 from tests.change.engine.runs import (
+    DRAIN_ONLY,
     NAMED,
     YES,
     finish,
@@ -53,7 +54,7 @@ async def test_two_consoles_on_two_machines_only_one_acts_and_the_other_says_who
         memory_session(tmp_path / "one") as (one, world),
         memory_session(tmp_path / "two", name=one.cluster) as (two, _),
     ):
-        runs = [s.start(s.make_plan("drain", "app2"), Confirmation("kernel 6.18")) for s in (one, two)]
+        runs = [s.start(s.make_plan("drain", "app2", DRAIN_ONLY), Confirmation("kernel 6.18")) for s in (one, two)]
         outcomes = [await finished(run) for run in runs]
         assert sorted(outcomes) == [Outcome.DONE, Outcome.REFUSED]
         refused = runs[outcomes.index(Outcome.REFUSED)]
@@ -325,7 +326,7 @@ async def test_holds_are_told_to_every_console_until_the_server_is_ready(tmp_pat
         assert "; hold until " in last(run)
         await two.refresh()
         [hold] = two.snapshot.holds
-        assert (hold.target, hold.admin, hold.reason) == ("app2", Admin.DRAIN, "kernel")
+        assert (hold.target, hold.admin, hold.reason) == ("app2", Admin.MAINT, "kernel")
         assert hold.until
         assert (hold.until - hold.since).total_seconds() == 1800
         assert await finished(two.start(two.make_plan("ready", "app2"), YES)) is Outcome.DONE
@@ -336,7 +337,7 @@ async def test_holds_are_told_to_every_console_until_the_server_is_ready(tmp_pat
 async def test_a_hold_that_the_set_cannot_keep_does_not_undo_the_drain(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.make_plan("drain", "app2"), YES)
+        run = session.start(session.make_plan("drain", "app2", DRAIN_ONLY), YES)
         async for event in run.follow():
             if event.step == 2:
                 break
@@ -354,7 +355,7 @@ async def test_a_hold_that_the_set_cannot_keep_does_not_undo_the_drain(tmp_path:
 
 async def test_a_journal_keeps_the_fence_and_the_whole_plan(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        await finished(session.start(session.make_plan("drain", "app2"), YES))
+        await finished(session.start(session.make_plan("drain", "app2", DRAIN_ONLY), YES))
         journal: Journal | None = session.journal
         assert journal
         [confirmed] = [record for record in journal.read_records() if record.kind == "plan.confirmed"]

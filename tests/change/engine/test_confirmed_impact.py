@@ -71,7 +71,7 @@ FAULTS = {
     "keepalived stops": Fault(list_balancers, lambda world, name: world.vrrp_election.stopped_hosts.add(name)),
 }
 SINGLE_STEP_CASES = {
-    *("ready app", "set-weight app", "reload lb", "remove-member db", "freeze db"),
+    *("reload lb", "remove-member db", "freeze db"),
     *("unfreeze db", "rotate-certificates db", "end-operation db", "release-backup-lock db", "delete-old-data db"),
     *("raise-compatibility db", "force-reconfigure db"),
 }

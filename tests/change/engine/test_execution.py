@@ -10,7 +10,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
-from tests.change.engine.runs import YES, finished, last, read_kinds
+from tests.change.engine.runs import DRAIN_ONLY, YES, finished, last, read_kinds
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
@@ -22,7 +22,7 @@ def kinds(run: Run) -> list[EventKind]:
 
 async def test_a_drain_reaches_every_place_and_each_intent_stands_before_its_result(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        run = session.start(session.make_plan("drain", "app2"), YES)
+        run = session.start(session.make_plan("drain", "app2", DRAIN_ONLY), YES)
         assert await finished(run) is Outcome.DONE
         assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert world.get_admin_states("app1") == {Admin.READY}
@@ -114,7 +114,7 @@ async def test_an_undo_that_is_refused_too_is_unknown_and_says_where(tmp_path: P
 async def test_a_lost_answer_is_unknown_until_what_was_sent_is_seen(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.drop_responses("lb1", applied=True)
-        run = session.start(session.make_plan("drain", "app2"), YES)
+        run = session.start(session.make_plan("drain", "app2", DRAIN_ONLY), YES)
         assert await finished(run) is Outcome.DONE
         assert kinds(run) == [EventKind.UNKNOWN, EventKind.STEP_VERIFIED, EventKind.STEP_VERIFIED, EventKind.DONE]
         assert world.get_admin_states("app2") == {Admin.DRAIN}

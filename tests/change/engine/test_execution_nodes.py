@@ -129,7 +129,8 @@ async def test_a_server_whose_service_was_started_by_hand_only_needs_traffic_aga
         world.revive("app2")
         await session.refresh("app2")
         assert [step.description for step in session.make_plan("start", "app2").steps] == [
-            "make app2 ready on every load balancer"
+            "make app2 ready on every load balancer",
+            "enable app2 in the configuration",
         ]
 
 

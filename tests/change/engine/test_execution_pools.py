@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from console.change.engine.run import Run
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
@@ -14,7 +15,7 @@ from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
 from tests.change.action_cases import Example, parametrize_examples, start_confirmed
-from tests.change.engine.runs import YES, finished, last
+from tests.change.engine.runs import DRAIN_ONLY, YES, finished, last
 from tests.change.memory_session import memory_session
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -55,7 +56,7 @@ async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(
             {Admin.READY},
             {100},
         )
-        assert [command for command in world.command_log if command.startswith("lb1") and "app/" in command] == [
+        assert [command for command in world.command_log if command.startswith("lb1") and "app/" in command][:-1] == [
             "lb1: add server app/app4 app4:8080 check inter 500ms fall 2 rise 2 weight 10",
             "lb1: enable health app/app4",
             "lb1: set server app/app4 state drain",
@@ -210,7 +211,7 @@ async def test_a_stop_between_two_weights_leaves_the_server_where_it_is(tmp_path
         await at(run, "make app4 ready at weight 10", lambda: run.stop("SIGHUP"))
         assert await finished(run) is Outcome.PARTIAL
         assert last(run).startswith(
-            "stopped by SIGHUP after step 3 of 5. Completed steps remain; `watchkeeper journal resume "
+            "stopped by SIGHUP after step 3 of 6. Completed steps remain; `watchkeeper journal resume "
         )
         assert (world.get_weights("app4"), world.get_admin_states("app4")) == ({10}, {Admin.READY})
 
@@ -238,18 +239,18 @@ async def test_a_plan_to_join_that_a_reload_overtook_is_refused(tmp_path: Path) 
 
 async def test_a_drain_that_a_reload_forgot_is_a_finding_until_it_is_set_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        assert await finished(await change(session, "drain", "app2", {})) is Outcome.DONE
+        assert await finished(await change(session, "drain", "app2", DRAIN_ONLY)) is Outcome.DONE
         world.reload("lb1")
         [lost] = [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
         action, _, target = lost.fix_action.partition(" ")
         assert await finished(await change(session, action, target, {})) is Outcome.DONE
         assert not [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
-        assert world.get_admin_states("app2") == {Admin.DRAIN}
+        assert world.get_admin_states("app2") == {Admin.MAINT}
 
 
 async def test_a_drain_that_a_reload_forgot_is_let_be_by_making_it_ready(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        assert await finished(await change(session, "drain", "app2", {})) is Outcome.DONE
+        assert await finished(await change(session, "drain", "app2", DRAIN_ONLY)) is Outcome.DONE
         for balancer in ("lb1", "lb2"):
             world.reload(balancer)
         assert [f.fix_action for f in (await session.refresh()).findings if f.code == "drain-lost"] == ["drain app2"]
@@ -262,7 +263,7 @@ async def test_a_drain_that_a_reload_forgot_is_let_be_by_making_it_ready(tmp_pat
 
 async def test_a_server_that_one_balancer_lost_at_a_reload_joins_it_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
+        assert await finished(await change(session, "add-server", "app4", {"hold": 1, **TEMPORARY})) is Outcome.DONE
         world.reload("lb2")
         snapshot = await session.refresh()
         [lacks] = {f.fix_action for f in snapshot.findings if f.code == "pool-membership"}

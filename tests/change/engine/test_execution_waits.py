@@ -10,7 +10,7 @@ from console.change.engine.run import Run
 from console.change.values.events import Event, EventKind
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
-from tests.change.engine.runs import YES, finished
+from tests.change.engine.runs import DRAIN_ONLY, YES, finished
 from tests.change.memory_session import memory_session
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -51,7 +51,7 @@ async def test_sessions_left_at_the_deadline_are_a_question_and_undo_answers_it(
 async def test_sessions_that_are_left_can_be_ended(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 3)
-        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1, **DRAIN_ONLY}), YES)
         await question(run)
         run.answer("end-sessions")
         assert await finished(run) is Outcome.DONE
@@ -127,7 +127,7 @@ async def test_a_stop_ends_a_wait_at_once_and_says_what_stays(tmp_path: Path, at
         run.stop("SIGHUP")
         assert await asyncio.wait_for(run.wait(), 300) is Outcome.PARTIAL
         assert run.events[-1].message.startswith(
-            "stopped by SIGHUP after step 1 of 4. Completed steps remain; `watchkeeper journal resume "
+            "stopped by SIGHUP after step 1 of 5. Completed steps remain; `watchkeeper journal resume "
         )
         assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert session.journal

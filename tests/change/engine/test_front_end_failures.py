@@ -8,6 +8,7 @@ import pytest
 
 from console.change.engine.run import Run
 from console.change.journal import Journal, Record
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
@@ -66,7 +67,7 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
 
     async def console() -> None:
         async with memory_session(tmp_path, name="failing") as (session, _):
-            await follow_until(session.start(session.make_plan("maint", "app2"), YES), boundary, failure)
+            await follow_until(session.start(session.make_plan("maint", "app2", TEMPORARY), YES), boundary, failure)
 
     with suppress(FrontEndError, asyncio.CancelledError):
         await asyncio.create_task(console())

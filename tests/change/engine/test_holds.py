@@ -22,7 +22,17 @@ from console.values.outcome import Outcome
 from plugins.memory import World
 from tests.change.action_cases import start_confirmed
 from tests.change.engine.altered_plans import alter_plan, make_step, start_plan, start_steps, stop_after
-from tests.change.engine.runs import NAMED, YES, add_hold, finish, interrupt, last, read_details, read_kinds
+from tests.change.engine.runs import (
+    NAMED,
+    YES,
+    add_hold,
+    finish,
+    interrupt,
+    last,
+    read_details,
+    read_kinds,
+    start_as_person,
+)
 from tests.change.memory_session import memory_session
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -109,7 +119,7 @@ async def test_start_ends_the_stop_of_a_member_that_a_reboot_has_started(tmp_pat
 @pytest.mark.parametrize("reloaded", [("lb1",), ("lb1", "lb2")])
 async def test_a_lost_drain_ends_in_every_console(tmp_path: Path, reloaded: tuple[str, ...]) -> None:
     async with memory_session(tmp_path / "a", name="w") as (ann, _), memory_session(tmp_path, name="w") as (bob, world):
-        await run_action(ann, "maint", "app2")
+        await finish(await start_as_person(ann, "maint", "app2", persist="no"))
         await bob.refresh()
         for balancer in reloaded:
             world.reload(balancer)

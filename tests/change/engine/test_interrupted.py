@@ -258,7 +258,7 @@ async def test_a_run_that_was_stopped_keeps_nobody_from_anything_and_can_still_g
             assert f"`watchkeeper journal resume {run.id}` resumes the run, `undo {run.id}` rolls it back" in last(run)
             [left] = session.list_unfinished_runs()
             assert (left.run_id, left.outcome, left.blocks_target) == (run.id, "partial", False)
-            assert "stopped after step 1 of 4; last started: " in left.summary
+            assert "stopped after step 1 of 5; last started: " in left.summary
             world.set_sessions("app2", 0)
             assert await finished(getattr(session, way)(run.id, YES)) is Outcome.DONE
             assert session.list_unfinished_runs() == []

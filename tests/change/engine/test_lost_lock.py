@@ -9,6 +9,7 @@ import pytest
 
 from console.change.engine.run import Run
 from console.change.operations.pools.operations import SetAdminState
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.values.operation import Operation, Wait
 from console.cluster.snapshot import Admin
 from console.instances.plugin_instances import PluginInstances
@@ -88,7 +89,7 @@ async def test_nothing_is_sent_after_the_loss_and_the_outcome_shows_what_remains
         during[4] = lambda: world.refuse_changes("lb2", "")
         at_loss = during.get(last, lambda: None)
         during[last] = lambda: (at_loss(), lose(what, world, tmp_path))[0]
-        run = session.start(session.make_plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2", TEMPORARY), YES)
         assert await finished(run) is outcome
         assert sent[-1] == last
         message = run.events[-1].message
@@ -123,7 +124,7 @@ async def test_a_hold_is_not_stored_for_other_consoles_after_the_loss(
     async with memory_session(tmp_path) as (session, world):
         during[0] = lambda: None
         during[4] = lambda: lose("lease", world, tmp_path)
-        run = session.start(session.make_plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2", TEMPORARY), YES)
         assert await finished(run) is Outcome.DONE
         assert "the hold was recorded in the local journal only" in run.events[-1].message
         assert world.lease_store.holds == {}

@@ -20,7 +20,10 @@ pytestmark = pytest.mark.virtual_time
 def test_the_expected_state_proves_nothing_if_it_was_read_before_the_operation() -> None:
     drain = find_action("drain")
     drained = with_balancer(with_pools(calm(), "app2", admin=Admin.DRAIN, sessions=0), "lb1", age_s=1.0)
-    proofs = [step.proof for step in drain.make_plan(calm(), "app2", drain.parse_parameters({})).steps]
+    proofs = [
+        step.proof
+        for step in drain.make_plan(calm(), "app2", drain.parse_parameters({"sticky": "keep", "persist": "no"})).steps
+    ]
     assert [proof.evaluate(drained, 1.1).is_satisfied for proof in proofs] == [True, True]
     assert [proof.evaluate(drained, 0.9).is_satisfied for proof in proofs] == [False, False]
 

@@ -204,7 +204,7 @@ async def test_runs_can_be_resumed_rolled_back_and_closed_without_sharing(sessio
         await once.refresh()
         await finish(once.undo(await interrupt(once, world, "drain"), YES))
         await finish(once.resume(await interrupt(once, world, "drain"), YES))
-        await once.close_run(await interrupt(once, world), "checked")
+        await once.close_run(await interrupt(once, world, "ready"), "checked")
         assert (once.sharing, once.list_unfinished_runs()) == (None, [])
 
 

@@ -56,7 +56,7 @@ async def test_ready_is_rolled_back_if_the_server_fails_its_clients(
         message = await finish(await start_as_person(session, "ready", "app2"), Outcome.FAILED)
     assert message.startswith("app2 has failed ")
     assert message.endswith("Rolled back; no changes remain")
-    assert world.get_admin_states("app2") == {Admin.DRAIN}
+    assert world.get_admin_states("app2") == {Admin.MAINT}
     assert (await session.refresh("app2")).find_hold("app2")
 
 

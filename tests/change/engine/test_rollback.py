@@ -112,7 +112,7 @@ async def test_a_service_that_exits_does_not_fail_the_rollback_of_another_step(s
 async def test_a_rollback_waits_for_requests_before_a_stop_but_not_for_ever(
     session: Session, world: World, undo: StartOrStopService, sessions: int, wait_s: float
 ) -> None:
-    drain, wait = session.make_plan("drain", "app2", {"deadline": 3}).steps
+    drain, wait, *_ = session.make_plan("drain", "app2", {"deadline": 3}).steps
     await drain.op.apply(session.plugins)
     stopped = await stop_after(session, wait, make_wait(proof=ALWAYS, undo=undo, timeout_s=9.0))
     world.set_sessions("app2", sessions)

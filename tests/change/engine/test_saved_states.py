@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from console.api import Admin, PoolMember, Refused, SavedState, Unclear
+from console.values.outcome import Outcome
 from plugins.memory import PROVIDES, MemoryBalancer
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.memory_session import memory_session
@@ -65,13 +66,14 @@ async def test_a_file_that_was_not_updated_is_reported(
 
 @pytest.mark.parametrize(
     ("admin", "is_foreign", "is_reported"),
-    [(Admin.DRAIN, False, False), (Admin.READY, False, True), (None, False, True), (Admin.READY, True, False)],
+    [(Admin.MAINT, False, False), (Admin.READY, False, True), (None, False, True), (Admin.READY, True, False)],
 )
 async def test_a_state_that_the_console_should_have_saved_is_reported(
     tmp_path: Path, admin: Admin | None, is_foreign: bool, is_reported: bool
 ) -> None:
+    outcome = Outcome.PARTIAL if is_reported else Outcome.DONE
     async with memory_session(tmp_path) as (session, world):
         state = SavedState(path="servers.state", admin=admin, is_foreign=is_foreign)
         world.balancers["lb1"].pool_member_overrides["app", "app2"] = {"saved": state}
-        message = await finish(await start_as_person(session, "drain", "app2"))
-    assert message == "Drain app2: done" + ("; not saved on lb1, so a reload can revert it" if is_reported else "")
+        message = await finish(await start_as_person(session, "drain", "app2"), outcome)
+    assert ("not saved on lb1, so a reload can revert it" in message) is is_reported

@@ -24,7 +24,7 @@ RUNBOOK = """
 title = "Patch"
 purpose = "Patches one server."
 stages = [
-    { name = "stop", action = "stop", on = "app2" },
+    { name = "stop", action = "stop", on = "app2", with = { persist = "no" } },
     { name = "patch", manual = "Is it patched?" },
     { name = "drain", action = "drain", on = "app3" },
     { name = "start", action = "start", on = "app2" },
@@ -58,7 +58,7 @@ async def reload_and_wait(world: World, admin: Admin) -> None:
     assert await wait_until(lambda: world.get_admin_states("app2") == {admin}, 50)
 
 
-@pytest.mark.parametrize(("action", "admin"), [("drain", Admin.DRAIN), ("stop", Admin.MAINT), ("restart", Admin.READY)])
+@pytest.mark.parametrize(("action", "admin"), [("drain", Admin.MAINT), ("stop", Admin.MAINT), ("restart", Admin.READY)])
 async def test_a_run_restores_its_drain_after_each_reload(tmp_path: Path, action: str, admin: Admin) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = await start_waiting(session, world, action)
@@ -98,7 +98,7 @@ async def test_a_runbook_restores_its_states_during_a_question_and_other_changes
         world.set_sessions("app3", 0)
         run, events = await running
         assert (run.progress.outcome, told(events, "problem")) == ("done", [])
-        assert (world.get_admin_states("app2"), world.get_admin_states("app3")) == ({Admin.READY}, {Admin.DRAIN})
+        assert (world.get_admin_states("app2"), world.get_admin_states("app3")) == ({Admin.READY}, {Admin.MAINT})
         assert session.list_interrupted_runs_and_runbooks() == ([], [])
 
 

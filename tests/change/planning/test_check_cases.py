@@ -207,11 +207,12 @@ def test_five_neighbours_are_all_named() -> None:
     assert "other node" not in make_plan(replace(CALM, app_servers=servers), "drain app1").notes[-1]
 
 
-def test_a_reversal_is_persisted_like_its_change_where_that_is_possible() -> None:
-    weight, maint = make_plan(CALM, "set-weight app2 weight=5 persist=yes"), make_plan(CALM, "maint app2 persist=yes")
-    assert dict(find_reversal(weight, CALM).parameters).keys() == {"weight", "persist"}
+def test_a_reversal_is_temporary_like_its_change() -> None:
+    weight, maint = make_plan(CALM, "set-weight app2 weight=5 persist=no"), make_plan(CALM, "maint app2 persist=no")
+    assert dict(find_reversal(weight, CALM).parameters) == {"weight": 100, "persist": "no"}
     assert find_reversal(weight, with_pools(CALM, "app2", balancer="lb2", weight=7)) is None
-    assert "persist" not in dict(find_reversal(maint, with_pools(CALM, "app2", admin=Admin.DRAIN)).parameters)
+    drained = with_pools(CALM, "app2", admin=Admin.DRAIN)
+    assert str(find_reversal(maint, drained)) == "drain app2 --sticky keep --persist no"
 
 
 @pytest.mark.parametrize("command", [HAND_OVER, "set-priority db2 priority=2"])

@@ -342,7 +342,9 @@ def test_old_data_of_a_voter_does_not_allow_the_stop_of_a_member_that_the_defaul
 )
 def test_a_drained_server_needs_a_replacement_only_for_its_sticky_clients(change: dict[str, Any], result: str) -> None:
     snapshot = with_pools(replace(CALM, app_servers=CALM.app_servers[:1]), "app1", **({"admin": Admin.DRAIN} | change))
-    assert [judge(make_plan(snapshot, f"{action} app1").checks, "other servers") for action in ("drain", "maint")] == [
+    assert [
+        judge(make_plan(snapshot, line).checks, "other servers") for line in ("drain app1 sticky=keep", "maint app1")
+    ] == [
         "ok",
         result,
     ]
@@ -384,7 +386,9 @@ def test_at_most_five_nodes_with_the_same_address_are_named(neighbours: int, sho
 
 @pytest.mark.parametrize("sticky", [False, True])
 def test_a_drain_leaves_a_down_server_in_maintenance_if_sticky_clients_would_return(sticky: bool) -> None:
-    plan = make_plan(with_pools(SERVER(health=DOWN), "app2", admin=Admin.MAINT, sticky=sticky), "drain app2")
+    plan = make_plan(
+        with_pools(SERVER(health=DOWN), "app2", admin=Admin.MAINT, sticky=sticky), "drain app2 sticky=keep persist=no"
+    )
     assert (not plan.steps, any("stays in maintenance" in note for note in plan.notes)) == (sticky, sticky)
 
 

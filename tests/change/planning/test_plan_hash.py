@@ -11,6 +11,7 @@ from console.change.planning.registry import find_action
 from console.change.values.former_defaults import FORMER_DEFAULTS
 from console.change.values.operation import Wait
 from console.values.outcome import Outcome
+from tests.change.engine.runs import DRAIN_ONLY
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
@@ -38,8 +39,10 @@ async def test_a_hash_of_the_release_confirms_its_plan_and_no_other(tmp_path: Pa
             options = find_action(action).complete_options(parameters, FORMER_DEFAULTS)
             assert session.make_plan(action, target, options).matches_hash(digits), action
         confirmation = Confirmation("a test", plan_hash=RELEASED_HASHES[0][-1])
-        assert await session.start(session.make_plan("drain", "app1"), confirmation).wait() is Outcome.REFUSED
-        assert await session.start(session.make_plan("drain", "app2"), confirmation).wait() is Outcome.DONE
+        assert (
+            await session.start(session.make_plan("drain", "app1", DRAIN_ONLY), confirmation).wait() is Outcome.REFUSED
+        )
+        assert await session.start(session.make_plan("drain", "app2", DRAIN_ONLY), confirmation).wait() is Outcome.DONE
 
 
 async def test_rewording_keeps_the_hash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -59,7 +62,7 @@ async def test_rewording_keeps_the_hash(tmp_path: Path, monkeypatch: pytest.Monk
 async def test_each_change_of_what_is_done_changes_the_hash(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         plan = session.make_plan("set-weight", "app2", {"weight": 5})
-    [step] = plan.steps
+    step = plan.steps[0]
     steps = [
         step,
         replace(step, op=Wait()),

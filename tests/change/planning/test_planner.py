@@ -60,7 +60,7 @@ def test_a_new_member_gets_no_note_about_the_key_of_the_application() -> None:
 @pytest.mark.parametrize("persist", ["yes", "no"])
 def test_a_reversal_writes_the_configuration_only_if_the_plan_did(persist: str) -> None:
     reversal = planner.find_reversal(make_plan(CALM, f"maint app2 persist={persist}"), CALM)
-    assert (reversal.action, dict(reversal.parameters).get("persist", "no")) == ("ready", persist)
+    assert (reversal.action, dict(reversal.parameters).get("persist", "yes")) == ("ready", persist)
 
 
 @pytest.mark.parametrize(

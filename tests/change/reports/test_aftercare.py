@@ -180,8 +180,8 @@ def test_the_way_back_is_the_action_that_undoes_it(made: Plan, expected: str) ->
 
 
 def test_who_was_drained_before_is_drained_again() -> None:
-    assert str(find_reversal(plan("maint"), draining("app2"))) == "drain app2"
-    assert str(find_reversal(plan("ready"), draining("app2"))) == "drain app2"
+    assert str(find_reversal(plan("maint"), draining("app2"))) == "drain app2 --sticky keep"
+    assert str(find_reversal(plan("ready"), draining("app2"))) == "drain app2 --sticky keep"
     mixed = with_pools(calm(), "app2", balancer="lb1", admin=Admin.MAINT)
     assert find_reversal(plan("ready"), mixed) is None
 

@@ -53,6 +53,10 @@ async def test_no_confirmation_is_needed_if_the_new_plan_has_nothing_to_do(tmp_p
                 if question.task.key == "2/app1/1":
                     for balancer in world.balancers.values():
                         balancer.weights |= {place: 0 for place in balancer.weights if place[1] == "app1"}
+                        for place in (("app", "app1"), ("web", "app1")):
+                            balancer.config_lines[place] = balancer.config_lines[place].replace(
+                                "weight 100", "weight 0"
+                            )
                 return await super().answer(question)
 
         operator = Does({"2/app1/1": Answer(choice="again")})

@@ -129,7 +129,6 @@ async def test_clients_who_arrive_during_the_rollback_end_the_offer(tmp_path: Pa
     ("action", "target"),
     [
         ("ready", "app1"),
-        ("drain", "app1"),
         ("add-server", "app4"),
         ("reload", "lb1"),
         ("restart", "lb2"),
@@ -171,39 +170,47 @@ async def test_a_restarted_load_balancer_keeps_the_servers_out_until_any_ready(t
     assert list_disabled_lines(shop) == set()
 
 
-async def test_lines_that_a_stopped_load_balancer_has_kept_are_reported(tmp_path: Path, shop: World) -> None:
+async def test_a_load_balancer_that_has_missed_the_return_starts_without_its_lines(tmp_path: Path, shop: World) -> None:
+    async with open_site(tmp_path) as session:
+        await run_until(session, "migrate")
+        await finish(await start_as_person(session, "stop", "lb2"))
+        await return_by_hand(session, *SERVERS)
+        await finish(await start_as_person(session, "start", "lb2"))
+        assert list_disabled_lines(shop) == set()
+
+
+async def test_a_configuration_that_disables_all_servers_in_service_is_reported(tmp_path: Path, shop: World) -> None:
     async def list_endangered_balancers() -> list[str]:
         await asyncio.sleep(70)
         findings = (await session.refresh()).findings
         return [finding.subject for finding in findings if finding.code == "reload-empties-backend"]
 
+    lines = shop.balancers["lb2"].config_lines
+    lines |= {entry: f"{line} disabled" for entry, line in lines.items()}
     async with open_site(tmp_path) as session:
-        await run_until(session, "migrate")
-        await finish(await start_as_person(session, "stop", "lb2"))
-        plan = await read_plan(session, "ready", "app1")
-        assert "`ready app1 --persist yes`" in " ".join(check.describe() for check in plan.checks)
-        await return_by_hand(session, *SERVERS)
-        await finish(await start_as_person(session, "start", "lb2"))
         assert await list_endangered_balancers() == ["lb2"]
         for name in SERVERS:
-            await finish(await start_as_person(session, "ready", name, persist="yes"))
+            await finish(await start_as_person(session, "ready", name, persist="force"))
         assert (await list_endangered_balancers(), list_disabled_lines(shop)) == ([], set())
 
 
 @pytest.mark.parametrize("is_writable", [True, False])
-async def test_the_question_says_what_a_restart_would_do(tmp_path: Path, shop: World, is_writable: bool) -> None:
-    facts = []
+async def test_the_consent_does_not_cover_a_downtime_that_a_restart_would_end(
+    tmp_path: Path, shop: World, is_writable: bool
+) -> None:
+    asked = []
 
     class Reader(Says):
         async def answer(self, question: StageQuestion) -> Answer:
-            facts.extend(question.target_details if question.name_to_type else ())
+            if question.plan and question.plan.action == "maint":
+                asked.append(question.plan.impact.summary)
             return await super().answer(question)
 
     shop.balancers["lb2"].config_read_only_reason = "" if is_writable else "permission denied"
     async with open_site(tmp_path) as session:
         run, events = await followed(await start_runbook(session, Reader(do_manual_work), UPDATE))
     assert run.progress.outcome == "done", events[-1].message
-    assert ("will disable the servers" if is_writable else "can let clients in") in facts[-1]
+    assert ["the next reload of lb2 puts" in summary for summary in asked] == ([] if is_writable else [True] * 3)
     assert list_disabled_lines(shop) == set()
 
 

@@ -29,3 +29,12 @@ async def test_only_a_run_without_a_version_gets_the_former_defaults(
     [options] = [p.stage.parameters for p in list_stage_positions(old) if p.number == "5.1"]
     assert (options["keep-away"], options["long-reads"]) == (expected, "cut-off")
     assert new.table == runbook.table
+
+
+async def test_a_stored_downtime_still_lasts_through_a_reload(tmp_path: Path) -> None:
+    runbook = load_runbook("update-with-downtime", tmp_path)
+    async with memory_session(tmp_path) as (session, _):
+        stored = events.RunbookBegan(runbook_id="0ld", name=runbook.name, text=runbook.text, values={})
+        await session.journal.write(stored, reason="a test")
+        stages = [p.stage for p in list_stage_positions(read_progress(session.journal, "0ld").runbook)]
+    assert {stage.parameters["persist"] for stage in stages if stage.action and stage.downtime} == {"yes"}

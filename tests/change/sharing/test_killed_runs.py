@@ -9,6 +9,7 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.change.journal import verify_chain
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.runbook.execution import RunbookRun
 from console.cluster.snapshot import Admin
 from console.values.outcome import Outcome
@@ -109,7 +110,7 @@ async def test_an_operation_that_was_cut_off_is_finished_or_rolled_back(
 async def test_a_partly_deleted_server_that_serves_again_is_not_deleted(tmp_path: Path) -> None:
     async with open_console(tmp_path, "ann") as ann:
         kills = collect_kills_between_commands()
-        await complete(ann, ann.make_plan("remove-server", "app1"))
+        await complete(ann, ann.make_plan("remove-server", "app1", TEMPORARY))
     state = kills[-1].restore()
     state.balancers["lb2"].admin_states["web", "app1"] = Admin.READY
     commands = list(state.command_log)

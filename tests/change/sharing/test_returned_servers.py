@@ -61,7 +61,7 @@ async def test_the_start_of_a_server_returns_it_only_if_it_ends_a_hold(
     tmp_path: Path, has_hold: bool, state: Admin
 ) -> None:
     async with open_console(tmp_path, "ann", failover=True) as ann:
-        await run_action(ann, "stop", "app2")
+        await run_action(ann, "stop", "app2", persist="no")
     if not has_hold:  # as if it had been disabled and stopped by hand
         del world(CLUSTER).lease_store.holds["app2"]
     run = await stop_start_of_balancer(tmp_path)

@@ -1,9 +1,10 @@
 """The parts of plans that take a load balancer away from its clients, and give them back."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
+from console.change.actions.balancers.missed_changes import add_configuration_steps, find_missed_changes
 from console.change.operations.balancers.checks import (
     check_balancer_writable,
     check_failover_controllable,
@@ -24,9 +25,10 @@ from console.change.operations.balancers.proofs import (
     OtherBalancersCanServe,
     PoolsRestored,
 )
+from console.change.values.action import ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step, make_wait_step
-from console.cluster.fault_tolerance.impact import RiskKind
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.findings.unrepaired_balancers import describe_missing_evidence, find_unrepaired_fault
 from console.cluster.findings.unrepaired_servers import HEALTH_FAULT
 from console.cluster.routing.virtual_addresses import (
@@ -136,8 +138,6 @@ def list_plan_notes(snapshot: Snapshot, own: FailoverStatus) -> Iterator[str]:
     if own.held_addresses:
         gap_s = max((1.0, *(router.advertisement_interval_s for router in own.routers)))
         yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
-        if find_balancer(snapshot, own.node).health is not Health.UP:
-            yield from _warn_of_held_backends(snapshot)
         if own.standby_result is None:
             note = "Without [[probes]] in the cluster file, no request tests the standby."
             yield Caveat(note, CaveatCode.UNTESTED_FILE)
@@ -161,12 +161,31 @@ def make_state_fingerprint(snapshot: Snapshot, name: str) -> tuple[tuple[str, st
     return tuple((f"{node} failover", " ".join((host.state, *host.held_addresses))) for node, host in hosts.items())
 
 
-def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, *, service_runs: bool) -> Plan:
+def add_steps_around_start(
+    snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue], *, service_runs: bool
+) -> Plan:
     """The plan that starts its service, extended so that it gets the state of the pools before it gets clients."""
-    if service_runs and own.is_running:
+    own = find_balancer(snapshot, name).failover
+    if service_runs and (own is None or own.is_running):
         return plan
+    restore = plan_pool_restore(snapshot, name)
+    restore = replace(restore, missed_changes=find_missed_changes(snapshot, restore.source_balancer))
+    if own:
+        plan = _add_failover_steps(snapshot, plan, own, restore, service_runs=service_runs)
+    else:
+        plan = replace(plan, steps=(*plan.steps, *make_pool_restore_steps(restore)))
+    if own and not restore.source_balancer:
+        plan = replace(plan, risks=(*plan.risks, *_list_held_backend_risks(snapshot)))
+    waits_for_restore = any(step.op.started_failover == name for step in plan.steps)
+    is_exposed = not service_runs and not waits_for_restore
+    return add_configuration_steps(snapshot, plan, restore, parameters, is_exposed=is_exposed)
+
+
+def _add_failover_steps(
+    snapshot: Snapshot, plan: Plan, own: FailoverStatus, restore: RestorePools, *, service_runs: bool
+) -> Plan:
+    """Where that is possible, it takes no address until its pools are restored."""
     name = own.node
-    restore = plan_pool_restore(snapshot, own.node)
     # A stopped service must be repaired even if the addresses cannot be read or changed.
     checks = [replace(check, is_warning_only=not service_runs) for check in check_failover_controllable(own)]
     withdraws = own.is_running and can_hand_over_addresses(snapshot, own)
@@ -178,11 +197,7 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
         notes = [note] if list_successor_balancers(snapshot, name) else []
     else:
         last_steps = make_pool_restore_steps(restore)
-        closed = join_names(entry.server for entry in restore.disabled_servers)
-        note = f"{name} may get clients at once: for a moment, they can reach {closed}."
-        notes = [note] if restore.disabled_servers else []
-    if not restore.source_balancer:
-        notes += _warn_of_held_backends(snapshot)
+        notes = []
     if not snapshot.probes:
         note = f"Without [[probes]] in the cluster file, no request tests {name} before it gets clients."
         notes.append(Caveat(note, CaveatCode.UNTESTED_FILE))
@@ -191,8 +206,6 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
             f"No peer of {name} answers, so it may get the clients. A fault that its test misses reaches them at once."
         )
         notes.append(Caveat(note, CaveatCode.UNTESTED_FILE))
-    if not service_runs and len(snapshot.balancers) > 1:
-        notes.append(warn_of_missing_servers(name))
     if service_runs:
         checks += check_hang_has_ended(snapshot, name)
     if risk := _describe_risk_of_return(snapshot, own, service_runs=service_runs):
@@ -206,18 +219,19 @@ def add_steps_around_start(snapshot: Snapshot, plan: Plan, own: FailoverStatus, 
     )
 
 
-def warn_of_missing_servers(name: str) -> Caveat:
-    note = f"A server that was configured elsewhere while {name} was down is not added to it."
-    return Caveat(note, CaveatCode.MISSING_SERVERS)
+def list_move_risks(snapshot: Snapshot, own: FailoverStatus) -> Iterator[Risk]:
+    """For a plan that takes the addresses from this host."""
+    if own.held_addresses and find_balancer(snapshot, own.node).health is not Health.UP:
+        yield from _list_held_backend_risks(snapshot)
 
 
-def _warn_of_held_backends(snapshot: Snapshot) -> Iterator[str]:
+def _list_held_backend_risks(snapshot: Snapshot) -> Iterator[Risk]:
     """For a load balancer that gets the clients of one that is not up, and follows holds that the other may lack."""
     backends = {entry.backend for server in snapshot.app_servers for entry in server.entries}
     free = (server for server in snapshot.app_servers if not snapshot.find_hold(server.name))
     if empty := backends - {entry.backend for server in free for entry in server.entries}:
-        note = f"Operators hold all servers of {join_names(empty)}. Its clients get errors until `ready` returns one."
-        yield Caveat(note, CaveatCode.HELD_BACKEND)
+        harm = f"operators hold all servers of {join_names(empty)}, so clients get errors until `ready` returns one"
+        yield Risk(RiskKind.CLIENT_HARM, harm)
 
 
 def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service_runs: bool) -> str:

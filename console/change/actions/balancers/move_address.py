@@ -40,7 +40,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan = replace(plan, hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True, fault=fault))
     else:
         steps += handover.make_rejoin_steps(snapshot, own, None)
-    return replace(plan, checks=check_handover(snapshot, own), steps=steps, notes=notes)
+    risks = tuple(handover.list_move_risks(snapshot, own))
+    return replace(plan, checks=check_handover(snapshot, own), steps=steps, risks=risks, notes=notes)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

@@ -61,6 +61,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan = plan.add_risk(RiskKind.CLIENT_HARM, f"its state file takes {join_names(taken_out)} out of service")
     if (resets := _describe_resets(view)) and any(entry.fault or entry.check is Health.DOWN for entry in view.servers):
         plan = plan.add_risk(RiskKind.CLIENT_HARM, f"a server fails, and {resets}")
+    if reverted := set(_list_reverted_changes(snapshot, view)):
+        plan = plan.add_risk(RiskKind.WEAKNESS, f"it reverts {join_names(reverted)}")
     is_degraded = plan.risks or any(step.op.moves_virtual_address for step in plan.steps)
     state = (
         (f"{target} out of service", join_names(map(str, restore.disabled_servers))),
@@ -115,7 +117,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
         return replace(plan, steps=(first, *plan.steps, last))
     if own and own.is_known and not own.held_addresses:
         return replace(plan, state_fingerprint=handover.make_state_fingerprint(snapshot, name))
-    fix = f"allow this console to write the configuration of {name}, as for --persist"
+    fix = f"allow this console to write the configuration of {name}"
     if own and can_hand_over_addresses(snapshot, own):
         first_steps = handover.make_address_release_steps(snapshot, own)
         return replace(
@@ -142,7 +144,7 @@ def _list_line_edits(snapshot: Snapshot, restore: RestorePools) -> list[LineEdit
     for entry in restore.disabled_servers:
         backend = snapshot.find_backend(restore.balancer, entry.backend)
         written = backend.line_written(entry.server) if backend else None
-        is_disabled = written.line == written.maint if written else (entry.backend, entry.server) in removed
+        is_disabled = written.is_disabled if written else (entry.backend, entry.server) in removed
         is_saved = entry.admin_state is not Admin.READY and (entry.backend, entry.server) in saved
         if is_disabled or is_saved or (backend and backend.lasts):
             continue
@@ -227,8 +229,22 @@ def _describe_resets(view: BalancerView) -> str:
     return f"the configuration {join_names(changes)}" if changes else ""
 
 
+def _list_reverted_changes(snapshot: Snapshot, view: BalancerView) -> Iterator[str]:
+    """The resets that are no edit of the file: the team has made these changes, and they were not written."""
+    changes = snapshot.pool_changes
+    for server in snapshot.app_servers:
+        for entry in (entry for entry in server.known_pool_entries if entry.balancer == view.balancer):
+            backend = snapshot.find_backend(entry.balancer, entry.backend)
+            line = backend.line_written(entry.server) if backend else None
+            if entry.dynamic and server.name in changes.added:
+                yield f"the addition of {server.name}"
+            elif entry.admin is Admin.READY and line and line.is_disabled_by_console:
+                yield f"the return of {server.name}"
+    yield from (f"the removal of {name}" for pool in view.pools for name in pool.missing if name in changes.removed)
+
+
 def _find_disabled_lines(view: BalancerView) -> set[tuple[str, str]]:
-    return {(pool.name, line.server) for pool in view.pools for line in pool.written if line.line == line.maint}
+    return {(pool.name, line.server) for pool in view.pools for line in pool.written if line.is_disabled}
 
 
 def _check_state_file(view: BalancerView) -> Iterator[Check]:

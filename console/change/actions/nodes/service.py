@@ -29,6 +29,7 @@ from console.change.operations.nodes.proofs import (
     ServerHealthy,
 )
 from console.change.operations.pools.proofs import HasAdminState
+from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Parameter, ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError, Step, make_wait_step
@@ -181,7 +182,7 @@ def _make_withdrawal_steps(snapshot: Snapshot, roles: NodeComponents, deadline_s
 
 
 def list_plan_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ...]:
-    """Notes on sticky sessions, on the next Primary, and on virtual addresses."""
+    """Notes on the drain, on the next Primary, and on virtual addresses."""
     return tuple(note for each in roles.with_peers for note in _list_node_notes(snapshot, each))
 
 
@@ -190,13 +191,15 @@ def _list_node_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ..
         return tuple(addresses.list_plan_notes(snapshot, roles.failover))
     handover = plan_step_down(snapshot, roles)
     notes = handover.notes if handover else ()
-    return (*pool.list_maint_notes(snapshot, roles.app_server), *notes) if roles.app_server else notes
+    return (*list_drain_notes(snapshot, roles.app_server), *notes) if roles.app_server else notes
 
 
-def list_stop_risks(roles: NodeComponents) -> tuple[Risk, ...]:
-    """The risk that names the other nodes of its service; none if there are none."""
+def list_stop_risks(snapshot: Snapshot, roles: NodeComponents) -> tuple[Risk, ...]:
+    """Those of the move of an address, and the one that names the other nodes of its service."""
+    hosts = filter(None, (each.failover for each in roles.with_peers))
+    risks = tuple(risk for host in hosts for risk in addresses.list_move_risks(snapshot, host))
     others = f"this also stops {join_names(peer.node.name for peer in roles.peers)}"
-    return (Risk(RiskKind.SIDE_EFFECT, others),) if roles.peers else ()
+    return (*risks, Risk(RiskKind.SIDE_EFFECT, others)) if roles.peers else risks
 
 
 def predict_withdrawals(snapshot: Snapshot, roles: NodeComponents) -> Iterator[tuple[Snapshot, NodeComponents]]:

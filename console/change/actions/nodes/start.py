@@ -4,12 +4,12 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.balancers.handover import add_steps_around_start, warn_of_missing_servers
+from console.change.actions.balancers.handover import add_steps_around_start
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.service import START_TIMEOUT_S, can_redirect_traffic, make_start_step
 from console.change.actions.nodes.start_checks import NodeToStart, check_start, find_node_to_start
-from console.change.actions.pools import ready, reload
+from console.change.actions.pools import persist, ready
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
@@ -18,17 +18,16 @@ from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
 from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
 from console.change.operations.pools.operations import to_backend_server
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.values.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
 from console.change.values.proof import Proof
-from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.fault_tolerance.redundancy import measure_redundancy
 from console.cluster.prediction import simulate_node_started, simulate_server_ready
 from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.services import list_service_peers
 from console.cluster.text import join_names, pluralize
 from console.values.caveat import Caveat, CaveatCode
@@ -55,16 +54,16 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     hold = snapshot.find_hold(target)
     returning = [peer.name for peer in peers if hold and hold.stop and not snapshot.find_hold(peer.name)]
     for name in returning:
-        plan = _return_server(snapshot, plan, name, float(parameters["deadline"]))
-    if failover := find_failover_status(snapshot, target):
-        state = _predict_pools(snapshot, plan, target)
-        plan = add_steps_around_start(state, plan, failover, service_runs=roles.is_running)
+        plan = _return_server(snapshot, plan, name, parameters)
+    state = _predict_pools(snapshot, plan, target)
+    if roles.balancer:
+        plan = add_steps_around_start(state, plan, target, parameters, service_runs=roles.is_running)
     for name in returning:
-        plan = _return_balancer(_predict_pools(snapshot, plan, target), plan, name, service_runs=roles.is_running)
-    # After a crash, a load balancer of the same service would take its address back untested, so its checks apply.
-    for host in filter(None, (find_failover_status(snapshot, peer.name) for peer in peers)):
-        if host.is_running and not roles.is_running:
-            plan = _add_balancer_steps(_predict_pools(snapshot, plan, target), plan, host, service_runs=False)
+        plan = _return_balancer(state, plan, name, parameters, service_runs=roles.is_running)
+    # After a crash, a load balancer of the same service would get its clients back untested, so its steps apply.
+    for balancer in filter(None, (snapshot.find_balancer(peer.name) for peer in peers if not roles.is_running)):
+        if balancer.failover is None or balancer.failover.is_running:
+            plan = _add_balancer_steps(state, plan, balancer.name, parameters, service_runs=False)
     return plan
 
 
@@ -85,7 +84,7 @@ def _predict_pools(snapshot: Snapshot, plan: Plan, target: str) -> Snapshot:
     return snapshot
 
 
-def _return_server(snapshot: Snapshot, plan: Plan, name: str, deadline_s: float) -> Plan:
+def _return_server(snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     server = replace(find_node_to_start(snapshot, name), has_planned_stop=True).server_to_enable
     step = server and ready.make_set_ready_step(server)
     if not server or not step:
@@ -93,20 +92,26 @@ def _return_server(snapshot: Snapshot, plan: Plan, name: str, deadline_s: float)
     checks = list(check_backends(snapshot, server))
     if not any(earlier.op.started_service for earlier in plan.steps):
         checks.append(check_health(snapshot, server))
-    steps = (*plan.steps, _make_health_step(ServerHealthy(name), deadline_s), step)
-    return _choose_plan(plan, replace(plan, steps=steps, checks=tuple(merge_checks(plan.checks, checks))), name)
+    steps = (*plan.steps, _make_health_step(ServerHealthy(name), float(parameters["deadline"])), step)
+    with_peer = replace(plan, steps=steps, checks=tuple(merge_checks(plan.checks, checks)))
+    return _choose_plan(plan, persist.persist_return(with_peer, snapshot, server, parameters), name)
 
 
-def _return_balancer(snapshot: Snapshot, plan: Plan, name: str, *, service_runs: bool) -> Plan:
+def _return_balancer(
+    snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue], *, service_runs: bool
+) -> Plan:
     failover = find_failover_status(snapshot, name)
     if failover is None or failover.is_running:
         return plan
-    return _choose_plan(plan, _add_balancer_steps(snapshot, plan, failover, service_runs=service_runs), name)
+    return _choose_plan(plan, _add_balancer_steps(snapshot, plan, name, parameters, service_runs=service_runs), name)
 
 
-def _add_balancer_steps(snapshot: Snapshot, plan: Plan, host: FailoverStatus, *, service_runs: bool) -> Plan:
-    wait = make_wait_step(f"wait until {host.node} answers", BalancerUp(host.node), START_TIMEOUT_S)
-    return add_steps_around_start(snapshot, replace(plan, steps=(*plan.steps, wait)), host, service_runs=service_runs)
+def _add_balancer_steps(
+    snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue], *, service_runs: bool
+) -> Plan:
+    wait = make_wait_step(f"wait until {name} answers", BalancerUp(name), START_TIMEOUT_S)
+    plan = replace(plan, steps=(*plan.steps, wait))
+    return add_steps_around_start(snapshot, plan, name, parameters, service_runs=service_runs)
 
 
 def _choose_plan(plan: Plan, with_peer: Plan, name: str) -> Plan:
@@ -128,15 +133,17 @@ def _plan_node(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, 
         start_steps = (_make_health_step(proof, float(parameters["deadline"])),)
     entries = roles.app_server.entries if roles.app_server else ()
     admin_states = ((str(to_backend_server(entry)), str(entry.admin)) for entry in entries)
-    return Plan(
+    plan = Plan(
         title=f"Start {target}",
         checks=tuple(check_start(snapshot, roles)),
         steps=(*start_steps, *([ready_step] if ready_step else [])),
-        risks=tuple(_list_risks(snapshot, roles)),
         reassurance=_describe_gain(snapshot, roles),
         state_fingerprint=((f"{target} service", str(roles.node.service_state)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin_state=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
+    )
+    return (
+        persist.persist_return(plan, snapshot, roles.server_to_enable, parameters) if roles.server_to_enable else plan
     )
 
 
@@ -180,35 +187,11 @@ def _describe_gain(snapshot: Snapshot, roles: NodeToStart) -> str:
     return f"nothing is taken out of service; {gain}"
 
 
-def _list_risks(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Risk]:
-    if missing := _list_missing_servers(snapshot, roles):
-        harm = f"{roles.node.name} may get clients at once, and lacks {join_names(missing)} until `add-server`"
-        yield Risk(RiskKind.CLIENT_HARM, harm)
-
-
-def _list_missing_servers(snapshot: Snapshot, roles: NodeToStart) -> list[str]:
-    """Without a virtual address, a load balancer does not get the servers that its peers have only at run time."""
-    if not roles.balancer or roles.is_running or find_failover_status(snapshot, roles.node.name):
-        return []
-    return [server.name for server in snapshot.app_servers if any(e.dynamic for e in server.known_pool_entries)]
-
-
 def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
     name = roles.node.name
     states = roles.app_server.admin_states - {Admin.READY} if roles.app_server else ()
     if states and not roles.server_to_enable:
         yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into service."
-    if roles.server_to_enable:
-        yield from reload.list_admin_state_reset_notes(snapshot, roles.server_to_enable, Admin.READY, {})
-    if not roles.balancer or find_failover_status(snapshot, name):
-        return
-    if not roles.is_running and len(snapshot.balancers) > 1:
-        yield warn_of_missing_servers(name)
-    held = {hold.target for hold in snapshot.holds}  # a console that has never read it knows only these
-    if drained := [s.name for s in snapshot.app_servers if s.name in held or s.admin_states - {Admin.READY}]:
-        names = join_names(drained)
-        note = f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
-        yield Caveat(note, CaveatCode.FORGOTTEN_HOLDS)
 
 
 def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
@@ -240,7 +223,7 @@ ACTION = Action(
     draft_plan=skip_down_balancers(plan_elections(make_plan, ends_stop=True)),
     find_reversal=_find_reversal,
     check_resume=_check_resume,
-    parameters=(*PARAMETERS, MEANWHILE_PARAMETER),
+    parameters=(*PARAMETERS, MEANWHILE_PARAMETER, PERSIST_PARAMETER),
     list_targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),
     would_repair_target=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
     repairs_replica_set=True,

@@ -8,10 +8,11 @@ from console.change.actions.balancers.handover import make_address_release_steps
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
-from console.change.actions.pools import reload
+from console.change.actions.pools import persist
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.operations.balancers.checks import check_handover
 from console.change.operations.nodes.node_state import is_down
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Plan, PlannedHold
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
@@ -40,19 +41,20 @@ def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks = check_handover(snapshot, own)
         steps = make_address_release_steps(snapshot, own)
     notes = (*service.list_plan_notes(snapshot, roles), f"It stays out of service until `start {target}`.")
-    if roles.app_server:
-        notes += reload.list_admin_state_reset_notes(snapshot, roles.app_server, Admin.MAINT, parameters)
     notes += _describe_other_roles(snapshot, target)
     needs_hold = bool(steps) and not held
-    return Plan(
+    plan = Plan(
         title=f"Stop {target}",
         checks=checks,
         steps=steps,
-        risks=service.list_stop_risks(roles),
+        risks=service.list_stop_risks(snapshot, roles),
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=notes,
         hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True) if needs_hold else None,
     )
+    for server in filter(None, (each.app_server for each in roles.with_peers if not stopped)):
+        plan = persist.persist_withdrawal(plan, snapshot, server, Admin.MAINT, parameters)
+    return plan
 
 
 def plan_restart(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -62,7 +64,7 @@ def plan_restart(snapshot: Snapshot, target: str, parameters: Mapping[str, Param
         title=f"Restart {target}",
         checks=check_stop(snapshot, roles, parameters),
         steps=service.make_restart_steps(snapshot, roles, parameters),
-        risks=service.list_stop_risks(roles),
+        risks=service.list_stop_risks(snapshot, roles),
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=service.list_plan_notes(snapshot, roles),
     )
@@ -96,7 +98,7 @@ STOP_ACTION = Action(
     draft_plan=skip_down_balancers(plan_elections(plan_stop)),
     find_reversal=_find_reversal,
     check_resume=check_resume,
-    parameters=STOP_PARAMETERS,
+    parameters=(*STOP_PARAMETERS, PERSIST_PARAMETER),
     list_targets=service.list_targets,
 )
 RESTART_ACTION = Action(

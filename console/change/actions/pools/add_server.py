@@ -1,6 +1,6 @@
 """add-server: add an application server to every backend, test it without traffic, then raise its weight in steps."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from socket import AF_INET6, inet_ntop, inet_pton
@@ -11,10 +11,16 @@ from console.change.actions.pools import persist, ramp
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_balancers, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.model_server import check_equal_settings, copy_settings, find_model
+from console.change.actions.pools.model_server import (
+    check_equal_settings,
+    copy_settings,
+    find_model,
+    list_lost_backup_risks,
+)
 from console.change.actions.pools.unmanaged import require_managed_balancer
-from console.change.operations.pools.abilities import check_capabilities
+from console.change.operations.pools.abilities import check_capabilities, check_drains_are_kept
 from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold
@@ -53,19 +59,21 @@ PARAMETERS = (
         minimum=1,
         maximum=3600,
     ),
-    persist.PERSIST_PARAMETER,
+    PERSIST_PARAMETER,
     LIKE_PARAMETER,
 )
 
 
-def format_server_line(
+def _format_server_line(
     snapshot: Snapshot, entries: tuple[ServerSpec, ...], configured: WrittenLine | None, location: BackendServer
 ) -> str | None:
-    """The existing configuration line, or a new one in the format of the load balancer; None if unknown."""
-    if configured:
-        return configured.line
-    backend = snapshot.find_backend(location.balancer, location.backend)
+    """A new line in the format of the load balancer, or the one that it still has; None if unknown."""
     [entry] = [entry for entry in entries if entry.location == location]
+    if configured and configured.is_disabled:
+        return configured.line if configured.is_disabled_by_hand else configured.ready
+    if configured:
+        return configured.format_with_weight(entry.weight)
+    backend = snapshot.find_backend(location.balancer, location.backend)
     return _format_new_line(snapshot, backend, entry) if backend else None
 
 
@@ -100,29 +108,14 @@ def _get_ip_by_balancer(snapshot: Snapshot, name: str) -> dict[str, str]:
     return dict(snapshot.get_inspection(NewServerQuestion(name)).ip_by_balancer)
 
 
-def list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...], *, persists: bool) -> tuple[str, ...]:
-    """Notes of the load balancers, and the lines that must be added so that the server survives a reload."""
+def _list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[str]:
+    """The notes of the load balancers on added servers."""
     by_note: dict[str, list[str]] = {}
-    lines: dict[tuple[str, str], list[str]] = {}
-    for entry in entries:
-        location = entry.location
+    for location in (entry.location for entry in entries):
         config = snapshot.find_backend(location.balancer, location.backend)
-        if config is None:
-            continue
-        for note in config.notes:
+        for note in config.notes if config else ():
             by_note.setdefault(note, []).append(f"{location.backend} on {location.balancer}")
-        if config.refuses_drain:
-            note = f"{config.refuses_drain}; the server is not tested without traffic first."
-            by_note.setdefault(note, []).append(f"{location.backend} on {location.balancer}")
-        if location.server not in config.missing and not config.lasts and not persists:
-            line = _format_new_line(snapshot, config, entry)
-            lines.setdefault((location.backend, line), []).append(location.balancer)
-    notes = [f"{join_names(names)}: {note}" for note, names in by_note.items()]
-    notes += [
-        f"A reload of {join_names(names)} removes the server, unless you add this line to backend {backend}: {line}"
-        for (backend, line), names in lines.items()
-    ]
-    return tuple(notes)
+    yield from (f"{join_names(names)}: {note}" for note, names in by_note.items())
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -131,7 +124,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     like = str(parameters[LIKE_PARAMETER.name])
     model = find_model(snapshot, like) if like else None
     entries = _make_entries(snapshot, server, model, int(parameters["weight"]))
-    persists = persist.is_persist_requested(parameters)
+    locations = [entry.location for entry in entries]
     plan = Plan(
         title=f"Add {target} to the backends",
         checks=(
@@ -141,6 +134,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(check_equal_settings(snapshot, model, entries) if model else ()),
             check_health(snapshot, server),
             *check_balancers(snapshot),
+            *check_drains_are_kept(snapshot, target, {location.balancer for location in locations}),
+            *_check_lines(snapshot, locations),
         ),
         steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"]), like) if entries else (),
         state_fingerprint=(
@@ -148,11 +143,21 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *((str(entry.location), "absent") for entry in entries),
             *((f"{balancer.name} process", str(balancer.process_id)) for balancer in snapshot.balancers),
         ),
-        notes=(*list_backend_notes(snapshot, entries, persists=persists), *ramp.list_plan_notes(snapshot, entries)),
+        notes=(*_list_backend_notes(snapshot, entries), *ramp.list_plan_notes(snapshot, entries)),
         hold=PlannedHold(admin_state=Admin.READY),
     )
-    locations = [entry.location for entry in entries]
-    return persist.add_write_step(plan, snapshot, locations, parameters, partial(format_server_line, snapshot, entries))
+    if model:
+        plan = replace(plan, risks=tuple(list_lost_backup_risks(snapshot, model, entries)))
+    return persist.persist_lines(plan, snapshot, locations, parameters, partial(_format_server_line, snapshot, entries))
+
+
+def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iterator[Check]:
+    """The next reload would take the server out again."""
+    if by_hand := persist.list_disabled_by_hand(snapshot, locations):
+        balancers = join_names(location.balancer for location in by_hand)
+        fix = "remove `disabled` from its lines there"
+        name = f"lines of {by_hand[0].server}"
+        yield Check(name=name, ok=False, actual=f"disabled by hand on {balancers}", expected="not disabled", fix=fix)
 
 
 def _check_existing_entries(server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:

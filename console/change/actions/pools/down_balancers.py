@@ -94,10 +94,7 @@ def _mark_skipped(plan: Plan, down: tuple[str, ...], unreachable: tuple[str, ...
     if not down and not unreachable:
         return plan
     if down:
-        note = (
-            f"After a start, {join_names(down)} will use the configured state of {plan.target}. The console then "
-            "reports any difference between the load balancers: repeat this change to remove it."
-        )
+        note = f"`start` gives {join_names(down)} this change. After any other start, the console reports a difference."
         plan = _describe_skipped(plan, down, "down", note)
     if unreachable:
         names = join_names(unreachable)

@@ -1,25 +1,28 @@
-"""drain: stop new traffic to an application server on every load balancer, and wait for its sessions to end."""
+"""drain: take the clients from an application server on every load balancer, and wait for its sessions to end."""
 
 from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools import reload
+from console.change.actions.pools import persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
-from console.change.operations.pools import abilities
+from console.change.operations.pools.abilities import can_drain
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER, must_last
 from console.change.operations.pools.session_wait import CHOICES_ON_TIMEOUT, make_session_wait_step
 from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, Parameter, ParameterValue, make_deadline_parameters
 from console.change.values.plan import Plan, PlanError, PlannedHold
 from console.cluster.findings.pools import join_backend_names
-from console.cluster.snapshot import Admin, Health, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 from console.values.duration import Duration, format_duration
 
+KEEP = "keep"
+MOVE = "move"
 NO_END_TIME = "open"
 MAX_DURATION_S = 90 * 86400
 
@@ -45,47 +48,52 @@ def _has_sticky_clients(snapshot: Snapshot, target: str) -> bool:
 STICKY_PARAMETER = Parameter(
     name="sticky",
     value_type=str,
-    default="keep",
-    description="Keep clients with a sticky session on the server, or move them by ending the drain in maintenance",
-    choices=("keep", "move"),
-    hint="move: send its clients to the others",
+    default=MOVE,
+    description="Move clients with a sticky session by ending the drain in maintenance, or keep them on the server",
+    choices=(KEEP, MOVE),
+    hint="keep: they can still reach it",
     applies_to=_has_sticky_clients,
-    omit_default_from_plan=True,
+    is_rare=True,
 )
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Only maintenance moves sticky clients, so a drain that is to move them ends in it."""
-    if parameters.get(STICKY_PARAMETER.name) == "move" and _has_sticky_clients(snapshot, target):
-        return make_maint_plan(snapshot, target, parameters, f"Drain {target} and move its clients")
-    return _make_drain_plan(snapshot, target, parameters)
+    """The server has no clients afterwards, also after a reload."""
+    server = pool.find_server(snapshot, target)
+    if any(_needs_maint(snapshot, entry, parameters) for entry in server.entries):
+        plan = make_maint_plan(snapshot, target, parameters, f"Drain {target}")
+        return persist.persist_withdrawal(plan, snapshot, server, Admin.MAINT, parameters)
+    plan = _make_drain_plan(snapshot, server, parameters)
+    return persist.persist_withdrawal(plan, snapshot, server, Admin.DRAIN, parameters)
+
+
+def _needs_maint(snapshot: Snapshot, entry: PoolMember, parameters: Mapping[str, ParameterValue]) -> bool:
+    """Whether the state drain does not exist there, would leave clients on the server, or would not last."""
+    if not can_drain(snapshot, entry):
+        return True
+    if parameters[STICKY_PARAMETER.name] == KEEP:
+        return False
+    keeps_clients = entry.sticky or any(bypass.ends_with_maint for bypass in entry.bypasses)
+    is_volatile = must_last(snapshot, parameters) and not persist.keeps_state(snapshot, entry, Admin.DRAIN)
+    return keeps_clients or is_volatile
 
 
 def make_maint_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue], title: str) -> Plan:
     """The steps of a drain, then maintenance on all load balancers or on none."""
     server = pool.find_server(snapshot, target)
-    unchecked_note = (
-        f"The load balancers do not check {target} during maintenance; `ready {target}` checks its health first."
-    )
-    return replace(
-        _make_drain_plan(snapshot, target, parameters),
+    return Plan(
         title=title,
         checks=(*check_backends(snapshot, server), check_capacity(snapshot, server, Admin.MAINT)),
         steps=pool.make_maint_steps(snapshot, server, float(parameters["deadline"])),
+        state_fingerprint=pool.make_state_fingerprint(server),
+        notes=(*list_drain_notes(snapshot, server), *list_until_notes(parameters)),
         hold=PlannedHold(admin_state=Admin.MAINT, duration_s=parse_until_s(parameters)),
-        notes=(
-            *list_drain_notes(snapshot, server),
-            *list_until_notes(parameters),
-            *abilities.list_drain_unsupported_notes(snapshot, server),
-            *(() if server.has_flag else (unchecked_note,)),
-            *reload.list_admin_state_reset_notes(snapshot, server, Admin.MAINT, parameters),
-        ),
     )
 
 
-def _make_drain_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
+def _make_drain_plan(snapshot: Snapshot, server: AppServer, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Drain on all load balancers or on none, then wait until no session is left."""
-    server = pool.find_server(snapshot, target)
+    target = server.name
     in_maint = [entry for entry in server.entries if entry.admin is Admin.MAINT]
     kept = in_maint if server.health is Health.DOWN and any(entry.sticky for entry in in_maint) else []
     kept_note = (
@@ -96,18 +104,13 @@ def _make_drain_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, P
     wait_step = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]))
     return Plan(
         title=f"Drain {target}",
-        checks=(
-            *check_backends(snapshot, server),
-            *abilities.check_drain_support(snapshot, server),
-            check_capacity(snapshot, server),
-        ),
+        checks=(*check_backends(snapshot, server), check_capacity(snapshot, server)),
         steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step or server.has_flag else (),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),
             *list_drain_notes(snapshot, drained, then_maint=False),
             *list_until_notes(parameters),
-            *reload.list_admin_state_reset_notes(snapshot, server, Admin.DRAIN, parameters),
         ),
         hold=PlannedHold(admin_state=Admin.DRAIN, duration_s=parse_until_s(parameters)),
     )
@@ -142,6 +145,6 @@ ACTION = Action(
     draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
-    parameters=(*PARAMETERS, STICKY_PARAMETER),
+    parameters=(*PARAMETERS, STICKY_PARAMETER, PERSIST_PARAMETER),
     list_targets=pool.list_servers,
 )

@@ -1,6 +1,6 @@
 """Names the sessions that the steps of a plan will end.
 
-A plan warns where such sessions are known or likely. Otherwise it has a note.
+A plan is not safe where such sessions are known or likely. Otherwise it has a note.
 """
 
 from msgspec.structs import replace
@@ -29,5 +29,5 @@ def warn_of_ended_sessions(snapshot: Snapshot, plan: Plan) -> Plan:
     warned = {check.name for check in warnings}
     notes = dict.fromkeys(f"{each.clause}." for each in endings if each.subject not in warned)
     if warnings:
-        plan = plan.add_risk(RiskKind.SIDE_EFFECT, "it ends open sessions")
+        plan = plan.add_risk(RiskKind.CLIENT_HARM, "it ends open sessions")
     return replace(plan, checks=tuple(merge_checks(plan.checks, warnings)), notes=(*plan.notes, *notes))

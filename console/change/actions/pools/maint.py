@@ -2,28 +2,21 @@
 
 from collections.abc import Mapping
 
-from msgspec.structs import replace
-
 from console.change.actions.pools import drain, persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.downtime_lines import must_persist_downtime
 from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Plan
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    server = pool.find_server(snapshot, target)
-    is_persisted = must_persist_downtime(snapshot, server, parameters)
-    parameters = persist.request_persist(parameters) if is_persisted else parameters
     plan = drain.make_maint_plan(snapshot, target, parameters, f"Put {target} into maintenance")
-    plan = replace(plan, hold=plan.hold and replace(plan.hold, is_persisted=is_persisted))
-    entries = pool.list_backend_entries(server)
-    return persist.add_write_step(plan, snapshot, entries, parameters, lambda line, _: line.maint if line else None)
+    return persist.persist_withdrawal(plan, snapshot, pool.find_server(snapshot, target), Admin.MAINT, parameters)
 
 
 ACTION = Action(
@@ -34,6 +27,6 @@ ACTION = Action(
     draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
-    parameters=(*drain.PARAMETERS, persist.PERSIST_PARAMETER),
+    parameters=(*drain.PARAMETERS, PERSIST_PARAMETER),
     list_targets=pool.list_servers,
 )

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from console.change.operations.pools.operations import BackendServer, ServerSpec
 from console.change.values.plan import Check, PlanError
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.identity.address import join_address, split
 from console.cluster.snapshot import AppServer, Backend, PoolMember, Snapshot
 from console.cluster.text import join_names
@@ -48,6 +49,13 @@ def check_equal_settings(snapshot: Snapshot, model: AppServer, entries: Sequence
             fix="correct the load balancers' configuration afterwards, if you need that",
             is_warning_only=True,
         )
+
+
+def list_lost_backup_risks(snapshot: Snapshot, model: AppServer, entries: Sequence[ServerSpec]) -> Iterator[Risk]:
+    """A server that was meant to wait as a backup would get clients."""
+    backups = (entry for entry in entries if _list_originals(model, entry.location)[0].backup)
+    if backends := {entry.location.backend for entry in backups if not _find_backend(snapshot, entry).backup_option}:
+        yield Risk(RiskKind.WEAKNESS, f"unlike {model.name}, it is no backup in {join_names(backends)}")
 
 
 def _list_differences(snapshot: Snapshot, model: AppServer, entry: ServerSpec) -> Iterator[str]:

@@ -1,85 +1,136 @@
-"""--persist: also write runtime changes to the load balancers' configuration, so that they survive a reload."""
+"""How the change of a server lasts through a reload or a restart of its load balancers.
 
-from collections.abc import Callable, Iterable, Mapping
+For each entry, the first of these rules applies:
+
+1. The load balancer stores the change itself, as nginx does.
+2. Its state file gets the new state.
+3. The plan writes the server's line in the configuration. A line has no drain, so it disables a drained server.
+4. The change does not last. The plan is then not safe, and its warning says how to change that.
+
+`--persist no`, or `persist = false` in the cluster file, turns rules 3 and 4 off. A return still removes what a console
+has written. It removes a `disabled` of an administrator only with `--persist force`, and always names it.
+
+Example: the state file never takes out the last server of a backend. So in a planned downtime, it keeps app1 and app2
+in maintenance by rule 2, and app3 is disabled in haproxy.cfg by rule 3.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from msgspec.structs import replace
 
 from console.change.operations.pools.configuration_operations import LineEdit, WriteConfigLines
 from console.change.operations.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
-from console.change.operations.pools.operations import BackendServer
-from console.change.values.action import Parameter, ParameterValue
-from console.change.values.plan import Check, Plan, Step
-from console.cluster.snapshot import Backend, Snapshot, WrittenLine
-from console.values.reason import ReasonCode, classify
+from console.change.operations.pools.operations import BackendServer, to_backend_server
+from console.change.operations.pools.persist_option import FORCE, LASTING_CHECK_NAME, PERSIST_PARAMETER, must_last
+from console.change.values.action import ParameterValue
+from console.change.values.plan import Check, Plan, Step, merge_checks
+from console.cluster.fault_tolerance.impact import RiskKind
+from console.cluster.snapshot import Admin, AppServer, Backend, PoolMember, Snapshot, WrittenLine
+from console.cluster.text import join_names
+from console.values.immutable import Immutable
+from console.values.reason import PASSING_CAUSES, ReasonCode, classify
 
-NO = "no"
-YES = "yes"
 WRITE_TIMEOUT_S = 30.0
 """The time limit for checking the new configuration and reading it again."""
+ACCESS_FIX = "grant what `watchkeeper config roles` prints, or set `persist = false` in [safety]"
 
 
-def _is_writable(snapshot: Snapshot, target: str) -> bool:
-    """Whether the configuration of a load balancer can be written."""
-    return any(not pool.refuses_lines and not pool.lasts for balancer in snapshot.balancers for pool in balancer.pools)
-
-
-PERSIST_PARAMETER = Parameter(
-    name="persist",
-    value_type=str,
-    default=NO,
-    description="Also write the change to the load balancers' configuration, so that it survives a reload",
-    choices=(NO, YES),
-    hint="yes: also write it to the load balancer's configuration, so a reload keeps it",
-    applies_to=_is_writable,
-    omit_default_from_plan=True,
-)
-
+Parameters = Mapping[str, ParameterValue]
 ServerLineEditor = Callable[[WrittenLine | None, BackendServer], str | None]
 """Makes the new line of a server from the current one."""
 
 
-def is_persist_requested(parameters: Mapping[str, ParameterValue]) -> bool:
-    """Whether the change is also written to the configuration."""
-    return parameters.get(PERSIST_PARAMETER.name) == YES
+class Obstacle(Immutable):
+    """Why a change does not last on one load balancer."""
+
+    balancer: str
+    reason: str
+    fix: str = ACCESS_FIX
 
 
-def request_persist(parameters: Mapping[str, ParameterValue]) -> Mapping[str, ParameterValue]:
-    return {**parameters, PERSIST_PARAMETER.name: YES}
+def keeps_state(snapshot: Snapshot, entry: PoolMember, admin: Admin) -> bool:
+    """Whether a reload leaves it in that state, or disabled after a drain, without a change of its line."""
+    backend = _find_backend(snapshot, entry)
+    if backend.lasts:
+        return admin is not Admin.DRAIN or not backend.forgets_drain
+    if entry.dynamic:  # it was added for a time only
+        return True
+    if (line := backend.line_written(entry.server)) and line.is_disabled:
+        return admin is not Admin.READY
+    if entry.saved:
+        return entry.saved.predict_save(admin).admin is admin
+    return admin is Admin.READY
 
 
-def add_write_step(
-    plan: Plan,
-    snapshot: Snapshot,
-    entries: Iterable[BackendServer],
-    parameters: Mapping[str, ParameterValue],
-    edit: ServerLineEditor,
-) -> Plan:
-    """With --persist, the plan ends with a step that writes every line that changes, and has its checks."""
-    if not is_persist_requested(parameters):
+def persist_withdrawal(plan: Plan, snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Parameters) -> Plan:
+    """The plan after which a reload leaves the server out of service. Its line is written before its service stops."""
+    if not must_last(snapshot, parameters):
         return plan
-    lines = []
-    for entry in entries:
-        backend = snapshot.find_backend(entry.balancer, entry.backend) or Backend(name=entry.backend)
+    volatile = [to_backend_server(entry) for entry in server.entries if not keeps_state(snapshot, entry, admin)]
+    edits, obstacles = _plan_edits(snapshot, volatile, lambda line, _: line.maint if line else None)
+    for location in volatile:
+        backend = _find_backend(snapshot, location)
         if backend.lasts:
-            continue
-        name = f"{entry.balancer} can write the configuration of backend {entry.backend}"
-        fix = "correct that, or leave out --persist and edit the configuration yourself"
-        check = Check(
-            name=name, ok=not backend.refuses_lines, actual=backend.refuses_lines or "yes", expected="yes", fix=fix
-        )
-        if classify(backend.refuses_lines).code is ReasonCode.NOT_READ:
-            check = replace(check, unread_cause=ReasonCode.NOT_READ)
-        plan = replace(plan, checks=(*plan.checks, check))
-        current = backend.line_written(entry.server)
-        line = LineEdit(entry, current.line if current else None, edit(current, entry))
-        if line.before != line.after:
-            lines.append(line)
-    if not lines:
+            obstacles.append(Obstacle(location.balancer, "it stores no drain", "leave out `--sticky keep`"))
+        elif not backend.refuses_lines and not backend.line_written(location.server):
+            obstacles.append(Obstacle(location.balancer, f"its configuration has no line for {location.server}"))
+    if edits:
+        step = make_write_step(f"disable {_name_server(snapshot, edits)} in the configuration", edits)
+        harm = f"A reload can put {server.name} back into service: correct that, and run `maint {server.name}`"
+        position = next((index for index, each in enumerate(plan.steps) if each.op.stopped_service), len(plan.steps))
+        steps = (*plan.steps[:position], replace(step, failure_warning=harm), *plan.steps[position:])
+        plan = replace(plan, steps=steps)
+    return _report_obstacles(plan, obstacles, f"puts {server.name} back into service")
+
+
+def persist_return(plan: Plan, snapshot: Snapshot, server: AppServer, parameters: Parameters) -> Plan:
+    """The plan after which a reload leaves the server in service."""
+    name = server.name
+    hold = snapshot.find_hold(name)
+    is_forced = parameters.get(PERSIST_PARAMETER.name) == FORCE
+    by_hand = [] if hold and hold.is_persisted else list_disabled_by_hand(snapshot, server.entries)
+    disabled = [entry for entry in server.entries if (line := _find_line(snapshot, entry)) and line.is_disabled]
+    enabled = [to_backend_server(entry) for entry in disabled if is_forced or entry not in by_hand]
+    edits, obstacles = _plan_edits(snapshot, enabled, lambda line, _: line.ready if line else None)
+    for entry in server.entries:
+        if entry in by_hand and not is_forced:
+            fix = f"remove `disabled` there, or run `ready {name} --persist {FORCE}`"
+            obstacles.append(Obstacle(entry.balancer, f"its configuration disables {name}", fix))
+        elif entry.saved and entry not in disabled and not keeps_state(snapshot, entry, Admin.READY):
+            obstacles.append(Obstacle(entry.balancer, entry.saved.explain_refusal(Admin.READY)))
+        elif failure := _find_read_failure(_find_backend(snapshot, entry)):
+            obstacles.append(Obstacle(entry.balancer, failure))
+    if edits:
+        step = make_write_step(f"enable {_name_server(snapshot, edits)} in the configuration", edits)
+        # A line that cannot be written, perhaps only on the standby, must not keep the server from its clients.
+        harm = f"A reload can take {name} out of service again: correct that, and run `ready {name}`"
+        step = replace(step, op=WriteConfigLines(tuple(edits), best_effort=True), failure_warning=harm)
+        plan = replace(plan, steps=(*plan.steps, step))
+    if by_hand:
+        balancers = join_names(entry.balancer for entry in by_hand)
+        plan = plan.add_risk(RiskKind.SIDE_EFFECT, f"{name} was disabled by hand on {balancers}")
+    if not must_last(snapshot, parameters):
         return plan
-    server = lines[0].location.server
-    subject = f"the server {server}" if snapshot.find_balancer(server) else server
-    step = make_write_step(f"update {subject} in the load balancers' configuration", lines)
-    return replace(plan, steps=(*plan.steps, step))
+    return _report_obstacles(plan, obstacles, f"can take {name} out again")
+
+
+def persist_lines(
+    plan: Plan, snapshot: Snapshot, locations: Iterable[BackendServer], parameters: Parameters, edit: ServerLineEditor
+) -> Plan:
+    """The plan after which a reload keeps a weight, an added server or a removal. No state file has these."""
+    if not must_last(snapshot, parameters):
+        return plan
+    edits, obstacles = _plan_edits(snapshot, locations, edit)
+    if edits:
+        step = make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits)
+        plan = replace(plan, steps=(*plan.steps, step))
+    return _report_obstacles(plan, obstacles, "reverts this change")
+
+
+def list_disabled_by_hand[EntryT: (PoolMember, BackendServer)](
+    snapshot: Snapshot, entries: Iterable[EntryT]
+) -> list[EntryT]:
+    return [entry for entry in entries if (line := _find_line(snapshot, entry)) and line.is_disabled_by_hand]
 
 
 def make_write_step(description: str, lines: Iterable[LineEdit]) -> Step:
@@ -94,3 +145,61 @@ def make_write_step(description: str, lines: Iterable[LineEdit]) -> Step:
         undo_proof=ConfigLinesReverted(new_lines),
         timeout_s=WRITE_TIMEOUT_S,
     )
+
+
+def _plan_edits(
+    snapshot: Snapshot, locations: Iterable[BackendServer], edit: ServerLineEditor
+) -> tuple[list[LineEdit], list[Obstacle]]:
+    """Rule 3: the lines that change, and why others cannot be written."""
+    edits = []
+    obstacles = []
+    for location in locations:
+        backend = _find_backend(snapshot, location)
+        line = backend.line_written(location.server)
+        change = LineEdit(location, line.line if line else None, edit(line, location))
+        if backend.lasts or (line and change.before == change.after):
+            continue
+        if backend.refuses_lines:
+            obstacles.append(Obstacle(location.balancer, backend.refuses_lines))
+        elif change.before != change.after:
+            edits.append(change)
+    return edits, obstacles
+
+
+def _report_obstacles(plan: Plan, obstacles: Sequence[Obstacle], effect: str) -> Plan:
+    """Rule 4; `effect` completes "the next reload …". The plan waits for a configuration that is still being read."""
+    unread = [obstacle for obstacle in obstacles if _is_unread(obstacle.reason)]
+    checks = [Check.from_failed_read(f"configuration file of {each.balancer}", each.reason) for each in unread]
+    if known := [obstacle for obstacle in obstacles if obstacle not in unread]:
+        balancers = join_names(obstacle.balancer for obstacle in known)
+        first = known[0]
+        actual = f"not on {balancers}: {classify(first.reason).problem}"
+        fix = first.fix
+        checks.append(
+            Check(name=LASTING_CHECK_NAME, ok=False, actual=actual, expected="yes", fix=fix, is_warning_only=True)
+        )
+        plan = plan.add_risk(RiskKind.WEAKNESS, f"the next reload of {balancers} {effect}")
+    return replace(plan, checks=tuple(merge_checks(plan.checks, checks)))
+
+
+def _is_unread(reason: str) -> bool:
+    return classify(reason).code in PASSING_CAUSES
+
+
+def _find_read_failure(backend: Backend) -> str:
+    """Why its lines are unknown although it has a file. One of them may disable the server."""
+    has_failed = not backend.written and classify(backend.refuses_lines).code is not ReasonCode.OTHER
+    return backend.refuses_lines if has_failed else ""
+
+
+def _find_backend(snapshot: Snapshot, entry: PoolMember | BackendServer) -> Backend:
+    return snapshot.find_backend(entry.balancer, entry.backend) or Backend(name=entry.backend)
+
+
+def _find_line(snapshot: Snapshot, entry: PoolMember | BackendServer) -> WrittenLine | None:
+    return _find_backend(snapshot, entry).line_written(entry.server)
+
+
+def _name_server(snapshot: Snapshot, edits: Sequence[LineEdit]) -> str:
+    server = edits[0].location.server
+    return f"the server {server}" if snapshot.find_balancer(server) else server

@@ -4,30 +4,31 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools import persist, reload
+from console.change.actions.pools import persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.downtime_lines import must_persist_return, tolerate_failed_write
 from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
+from console.change.operations.pools.persist_option import PERSIST_RETURN_PARAMETER
 from console.change.operations.pools.proofs import HasAdminState
 from console.change.operations.pools.traffic_notes import list_return_notes
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.findings.pools import describe_state_file_conflicts, explain_disabled_entries, join_backend_names
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.text import join_names
 from console.ports.protocols import SetsAdmin
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Ready on all load balancers or on none; the proof is every health check."""
     server = pool.find_server(snapshot, target)
-    ends_downtime_lines = must_persist_return(snapshot, server, parameters)
-    parameters = persist.request_persist(parameters) if ends_downtime_lines else parameters
     step = make_set_ready_step(server)
     hold = snapshot.find_hold(target)
-    if step is None and (hold or any(entry.lost for entry in server.entries)):  # a reload has made it ready
+    is_back = target in snapshot.pool_changes.removed or any(entry.lost for entry in server.entries)
+    if step is None and (hold or is_back):  # a reload has made it ready
         result = "end its hold" if hold else "record that it stays in service"
         proof = HasAdminState(pool.list_states(server.entries, Admin.READY))
         step = make_wait_step(f"check that {target} is ready, and {result}", proof, 15.0)
@@ -36,21 +37,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(
             *check_backends(snapshot, server),
             check_health(snapshot, server),
-            *_check_state_files(server),
             *(() if step else _check_not_disabled(server)),
         ),
         steps=(step,) if step else (),
         state_fingerprint=pool.make_state_fingerprint(server),
-        notes=(
-            *_list_notes(snapshot, server),
-            *list_return_notes(snapshot, server),
-            *reload.list_admin_state_reset_notes(snapshot, server, Admin.READY, parameters),
-        ),
+        risks=tuple(_list_risks(snapshot, server)),
+        notes=(*_list_notes(snapshot, server), *list_return_notes(snapshot, server)),
         hold=PlannedHold(admin_state=Admin.READY),
     )
-    entries = pool.list_backend_entries(server)
-    plan = persist.add_write_step(plan, snapshot, entries, parameters, lambda line, _: line.ready if line else None)
-    return tolerate_failed_write(plan, target) if ends_downtime_lines else plan
+    return persist.persist_return(plan, snapshot, server, parameters)
 
 
 def make_set_ready_step(server: AppServer) -> Step | None:
@@ -62,10 +57,17 @@ def make_set_ready_step(server: AppServer) -> Step | None:
     return step and replace(step, proof=pool.make_serving_proof(server), timeout_s=timeout_s, stable_for_s=1.0)
 
 
-def _check_state_files(server: AppServer) -> Iterator[Check]:
+def _list_risks(snapshot: Snapshot, server: AppServer) -> Iterator[Risk]:
+    """Where the configuration itself is the state, only a hold shows that a console has written it."""
     if conflicts := describe_state_file_conflicts(server):
-        name = f"settings of {server.name} on the load balancers"
-        yield Check(name=name, ok=False, actual=conflicts, expected="as configured", is_warning_only=True)
+        yield Risk(RiskKind.CLIENT_HARM, conflicts)
+    closed = (entry for entry in server.entries if entry.admin is Admin.MAINT and not entry.is_assumed)
+    written = [
+        e.balancer for e in closed if (backend := snapshot.find_backend(e.balancer, e.backend)) and backend.lasts
+    ]
+    if written and not snapshot.find_hold(server.name):
+        fact = f"{server.name} has no hold, so it may have been disabled by hand on {join_names(written)}"
+        yield Risk(RiskKind.SIDE_EFFECT, fact)
 
 
 def _check_not_disabled(server: AppServer) -> Iterator[Check]:
@@ -114,7 +116,7 @@ ACTION = Action(
     draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
-    parameters=(persist.PERSIST_PARAMETER,),
+    parameters=(PERSIST_RETURN_PARAMETER,),
     list_targets=pool.list_servers,
     would_repair_target=_is_out_of_service,
 )

@@ -4,20 +4,21 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools import drain, maint, persist
+from console.change.actions.pools import drain, persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.add_server import list_backends_without_server
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.unmanaged import require_managed_balancer
-from console.change.operations.pools import abilities
+from console.change.operations.pools.abilities import check_drains_are_kept
 from console.change.operations.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.operations.pools.operations import AddServers, DeleteServers, ServerSpec, to_backend_server
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.operations.pools.session_wait import make_session_wait_step
+from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlannedHold, Step
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.text import join_names
 from console.ports.protocols import AddsServers
 
 DELETE_TIMEOUT_S = 30.0
@@ -27,22 +28,20 @@ DELETE_TIMEOUT_S = 30.0
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The steps of maintenance, a wait for remaining sessions, then deletion on all load balancers or on none."""
     server = pool.find_server(snapshot, target)
-    maint_plan = maint.make_plan(snapshot, target, {**parameters, persist.PERSIST_PARAMETER.name: persist.NO})
+    maint_plan = drain.make_maint_plan(snapshot, target, parameters, f"Remove {target} from the backends")
     wait = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
+    balancers = {entry.balancer for entry in server.entries}
     plan = replace(
         maint_plan,
-        title=f"Remove {target} from the backends",
-        checks=(*maint_plan.checks, *_check_deletable(server)),
+        checks=(*maint_plan.checks, *_check_deletable(server), *check_drains_are_kept(snapshot, target, balancers)),
         steps=(*steps, _make_delete_step(server)) if server.entries else (),
         state_fingerprint=(*maint_plan.state_fingerprint, *pool.make_weight_fingerprint(server)),
-        notes=(
-            *pool.list_maint_notes(snapshot, server),
-            *(() if persist.is_persist_requested(parameters) else _list_reload_notes(snapshot, server)),
-        ),
+        notes=list_drain_notes(snapshot, server),
         hold=PlannedHold(admin_state=Admin.READY),  # a deleted server needs no hold
     )
-    return persist.add_write_step(plan, snapshot, pool.list_backend_entries(server), parameters, lambda line, _: None)
+    configured = (to_backend_server(entry) for entry in server.entries if not entry.dynamic)
+    return persist.persist_lines(plan, snapshot, configured, parameters, lambda line, _: None)
 
 
 def _check_deletable(server: AppServer) -> Iterator[Check]:
@@ -75,17 +74,6 @@ def _make_delete_step(server: AppServer) -> Step:
         undo_proof=ServerPresent(before),
         timeout_s=DELETE_TIMEOUT_S,
     )
-
-
-def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
-    volatile = [entry for entry in server.entries if not abilities.keeps_changes_on_reload(snapshot, entry)]
-    if static := [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is False]:
-        yield f"The next reload adds {server.name} again: it is in the configuration of {join_names(static)}."
-    if unknown := [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is None]:
-        yield (
-            f"Whether {server.name} is in the configuration of {join_names(unknown)} is unknown: "
-            "if it is, the next reload adds it again."
-        )
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -128,7 +116,7 @@ ACTION = Action(
     find_reversal=_find_reversal,
     check_resume=_check_resume,
     capabilities=(AddsServers,),
-    parameters=(*drain.PARAMETERS, persist.PERSIST_PARAMETER),
+    parameters=(*drain.PARAMETERS, PERSIST_PARAMETER),
     list_targets=pool.list_servers,
     is_destructive=True,
 )

@@ -6,7 +6,7 @@ from statistics import median_low
 from msgspec.structs import replace
 
 from console.change.operations.nodes.proofs import ServerHealthy
-from console.change.operations.pools.abilities import can_drain, list_drain_unsupported_notes
+from console.change.operations.pools.abilities import can_drain
 from console.change.operations.pools.flag_return import GetsRequestsAgain
 from console.change.operations.pools.operations import (
     AgentStates,
@@ -18,7 +18,6 @@ from console.change.operations.pools.proofs import HasAdminState, ServesTraffic
 from console.change.operations.pools.session_wait import (
     make_session_wait_step,
 )
-from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, PlanError, Step
 from console.change.values.proof import Proof
@@ -74,10 +73,6 @@ def find_median_weight(snapshot: Snapshot, balancer: str, backend: str, excluded
     return median_low(weights) if weights else 1
 
 
-def list_maint_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
-    return (*list_drain_notes(snapshot, server), *list_drain_unsupported_notes(snapshot, server))
-
-
 def make_maint_steps(
     snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops: bool = False
 ) -> tuple[Step, ...]:
@@ -101,7 +96,7 @@ def make_maint_steps(
     steps = (
         # From maintenance, a drain would bring sticky clients back.
         make_drain_step(snapshot, server, [pool for pool in server.entries if pool.admin is not Admin.MAINT]),
-        make_session_wait_step(snapshot, server, awaited, deadline_s),
+        make_session_wait_step(snapshot, server, awaited, deadline_s, precedes_maint=True),
         maint_step,
         None if drain_suffices else last_wait,
     )
@@ -196,4 +191,11 @@ def find_admin_state_reversal(plan: Plan, before: Snapshot) -> ReverseAction | N
     server = before.find_app_server(plan.target)
     if server is None or len(server.admin_states) != 1:
         return None
-    return ReverseAction(action=server.entries[0].admin.value, target=plan.target)
+    admin = server.entries[0].admin
+    parameters = list_exact_state_options(admin) if any(entry.sticky for entry in server.entries) else ()
+    return ReverseAction(action=admin.value, target=plan.target, parameters=parameters)
+
+
+def list_exact_state_options(admin: Admin) -> tuple[tuple[str, str], ...]:
+    """The options with which the action of that name ends in this state; a plain drain can end in maintenance."""
+    return (("sticky", "keep"),) if admin is Admin.DRAIN else ()

@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.actions.pools import persist, reload
+from console.change.actions.pools import persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.operations.pools.operations import BackendServer, SetWeights, to_backend_server
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.operations.pools.proofs import HasWeight
 from console.change.values.action import (
     Action,
@@ -35,7 +36,7 @@ PARAMETERS = (
         minimum=AUTO_WEIGHT,
         maximum=256,
     ),
-    persist.PERSIST_PARAMETER,
+    PERSIST_PARAMETER,
 )
 
 
@@ -64,13 +65,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         checks=(*check_backends(snapshot, server), *((check_capacity(snapshot, server),) if wanted == 0 else ())),
         steps=(step,) if before != after else (),
         state_fingerprint=(*pool.make_state_fingerprint(server), *pool.make_weight_fingerprint(server)),
-        notes=(*_list_notes(server, weights), *reload.list_weight_reset_notes(snapshot, server, weights, parameters)),
+        notes=tuple(_list_notes(server, weights)),
     )
 
     def edit_line(line: WrittenLine | None, entry: BackendServer) -> str | None:
-        return line.weighed.replace("{weight}", str(weights[entry])) if line else None
+        return line.format_with_weight(weights[entry]) if line else None
 
-    return persist.add_write_step(plan, snapshot, entries, parameters, edit_line)
+    configured = {to_backend_server(entry): entry.written_weight for entry in server.entries if not entry.dynamic}
+    differing = (location for location, weight in configured.items() if weight != weights[location])
+    return persist.persist_lines(plan, snapshot, differing, parameters, edit_line)
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

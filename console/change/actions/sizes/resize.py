@@ -148,7 +148,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         steps=(*disk.steps, *_make_steps(snapshot, roles, parameters, wanted, cache or CacheChange(), restart=restart)),
         risks=(
             *([Risk(RiskKind.IRREVERSIBLE, "the disk cannot be made smaller again")] if disk.steps else ()),
-            *(service.list_stop_risks(roles) if restart else ()),
+            *(service.list_stop_risks(snapshot, roles) if restart else ()),
             *list_worker_risks(snapshot, node, wanted),
         ),
         reassurance="" if restart else "nothing is stopped",

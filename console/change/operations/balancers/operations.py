@@ -8,7 +8,9 @@ from msgspec.structs import replace
 
 from console.change.operations.balancers.checks import check_standby, list_successor_balancers, may_peer_serve
 from console.change.operations.balancers.pool_state import (
+    NO_MISSED_CHANGES,
     DisabledServer,
+    MissedChanges,
     explain_balancer_not_ready,
     list_restore_operations,
     make_balancer_view,
@@ -28,7 +30,7 @@ from console.instances.plugin_instances import PluginInstances
 from console.ports.capabilities import mark_unsupported_backends
 from console.ports.protocols import Refused, Unclear, Verb
 from console.system.waiting import wait_until
-from console.values.immutable import Immutable
+from console.values.immutable import Immutable, Uncompared
 
 WAIT_TIMEOUT_S = 10.0
 """For a new process to answer, and for its first health checks."""
@@ -46,6 +48,7 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
     source_balancer: str = field(name="source")
     disabled_servers: tuple[DisabledServer, ...] = field(name="closed")
     """What stays out of service if there is no source, or if it cannot be read."""
+    missed_changes: Uncompared[MissedChanges] = NO_MISSED_CHANGES
 
     @property
     def changed_balancers(self) -> tuple[str, ...]:
@@ -55,8 +58,11 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
         target, source = await self.read_balancer_views(plugins)
         if target.health is not Health.UP:
             raise Refused(f"cannot read the backends of {self.balancer}: {target.reason}")
-        for change in list_restore_operations(target, source, self.disabled_servers):
+        for change in self.list_changes(target, source):
             await change.apply(plugins)
+
+    def list_changes(self, target: BalancerView, source: BalancerView | None) -> list[Operation]:
+        return list_restore_operations(target, source, self.disabled_servers, self.missed_changes)
 
     async def read_balancer_views(self, plugins: PluginInstances) -> tuple[BalancerView, BalancerView | None]:
         target = await _read(plugins, self.balancer)
@@ -74,7 +80,7 @@ class RestorePools(Immutable, Operation, tag="RestorePools"):
         source = snapshot.find_balancer(self.source_balancer)
         if target.servers or source is None:
             source_view = make_balancer_view(snapshot, self.source_balancer)
-            changes = list_restore_operations(target, source_view, self.disabled_servers)
+            changes = self.list_changes(target, source_view)
             return reduce(lambda before, change: change.predict_snapshot(before), changes, snapshot)
 
         def copy_entries(server: AppServer) -> AppServer:  # this console has never read its pools
@@ -227,7 +233,7 @@ def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) ->
     """It may take addresses again. While its pools are still to be restored, that may end a fault."""
     if restore:
         views = make_balancer_view(snapshot, name), make_balancer_view(snapshot, restore.source_balancer)
-        if explain_balancer_not_ready(*views) and list_restore_operations(*views, restore.disabled_servers):
+        if explain_balancer_not_ready(*views) and restore.list_changes(*views):
             return
     if list_successor_balancers(snapshot, name) or may_peer_serve(snapshot, name):
         yield from check_standby(snapshot, name)

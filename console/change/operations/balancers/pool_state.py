@@ -1,6 +1,6 @@
 """Compares the pools of two load balancers, and finds the changes that a newly started one needs. Pure."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from msgspec import field
 
@@ -15,7 +15,7 @@ from console.change.operations.pools.operations import (
 )
 from console.change.values.operation import Operation
 from console.cluster.remaining_traffic import STATE_LABELS
-from console.cluster.snapshot import Admin, Backend, Fault, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, Backend, Fault, Health, PoolMember, Snapshot, WrittenLine
 from console.cluster.views import BalancerView
 from console.values.immutable import Immutable
 
@@ -34,6 +34,36 @@ class DisabledServer(Immutable, kw_only=True, tag="ClosedEntry"):
 
     def __str__(self) -> str:
         return f"{self.server} {'at weight 0' if self.admin_state is Admin.READY else STATE_LABELS[self.admin_state]}"
+
+
+class ChangedServer(Immutable, tag="ChangedServer"):
+    """A server that is found by its address, or else by its name."""
+
+    server: str
+    address: str
+
+
+type NamedServer = PoolMember | WrittenLine | DisabledServer | ChangedServer
+
+
+class MissedChanges(Immutable, kw_only=True, tag="MissedChanges"):
+    """The team's changes of configured servers. Without them, a difference between two files may be intended."""
+
+    added: tuple[ChangedServer, ...] = ()
+    removed: tuple[ChangedServer, ...] = ()
+    reweighted: tuple[ChangedServer, ...] = ()
+
+    def has_added(self, server: NamedServer) -> bool:
+        return find_counterpart(index_servers(self.added), server) is not None
+
+    def has_removed(self, server: NamedServer) -> bool:
+        return find_counterpart(index_servers(self.removed), server) is not None
+
+    def has_reweighted(self, server: NamedServer) -> bool:
+        return find_counterpart(index_servers(self.reweighted), server) is not None
+
+
+NO_MISSED_CHANGES = MissedChanges()
 
 
 def make_balancer_view(snapshot: Snapshot, name: str) -> BalancerView:
@@ -66,14 +96,14 @@ def list_disabled_servers(snapshot: Snapshot, name: str) -> tuple[DisabledServer
 
 
 def list_restore_operations(
-    target: BalancerView, source: BalancerView | None, closed: tuple[DisabledServer, ...]
+    target: BalancerView, source: BalancerView | None, closed: tuple[DisabledServer, ...], missed: MissedChanges
 ) -> list[Operation]:
     """What gives the target the state of the source; if that cannot be read, what keeps `closed` out of service."""
     changes: list[Operation] = []
     for backend in target.pools:
         index = _index_entries(target, backend.name)
         if source and source.health is Health.UP and any(pool.name == backend.name for pool in source.pools):
-            changes += _copy_backend(target.balancer, backend, index, source)
+            changes += _copy_backend(target.balancer, backend, index, source, missed)
             continue
         changes += _close_servers(backend, index, closed)
     return changes
@@ -96,7 +126,7 @@ def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None
     for other in source.servers:
         if other.serving and other.address not in failing and other.backend in working - answering:
             return f"only failing servers of {other.backend} are in service there"
-        entry = _find_counterpart(indexes.get(other.backend, {}), other)
+        entry = find_counterpart(indexes.get(other.backend, {}), other)
         if other.serving and other.backend not in working and (other.backend in indexes or not working):
             return f"no server of {other.backend} is in service there"
         if entry and entry.serving and entry.checked and (entry.check, other.check) == (Health.UNKNOWN, Health.DOWN):
@@ -122,13 +152,14 @@ def find_reenabled_server(
 
 
 def _copy_backend(
-    name: str, backend: Backend, index: dict[str, PoolMember], source: BalancerView
+    name: str, backend: Backend, index: dict[str, PoolMember], source: BalancerView, missed: MissedChanges
 ) -> Iterator[Operation]:
     """Servers are made ready first, because an old state file may have taken out those that serve on the source."""
-    others = (entry for entry in source.servers if entry.backend == backend.name)
+    others = list_source_entries(source, backend.name)
     for other in sorted(others, key=lambda entry: entry.admin is not Admin.READY):
-        entry = _find_counterpart(index, other)
-        if entry is None and other.dynamic is not False and not other.backup and not backend.refuses_servers:
+        entry = find_counterpart(index, other)
+        was_added = other.dynamic is not False or missed.has_added(other)
+        if entry is None and was_added and not other.backup and not backend.refuses_servers:
             added = ServerSpec(
                 location=BackendServer(name, backend.name, other.server),
                 address=other.address,
@@ -139,10 +170,14 @@ def _copy_backend(
             entry = added.make_pool_member()
             yield AddServers((added,))
         if entry:  # configured weights may differ on purpose
-            is_configured = other.weight and other.weight == other.written_weight
+            is_configured = other.weight and other.weight == other.written_weight and not missed.has_reweighted(other)
             yield from _change_entry(entry, backend, other.admin, entry.weight if is_configured else other.weight)
     deleted = (server for pool in source.pools if pool.name == backend.name for server in pool.missing)
-    for entry in filter(None, map(index.get, deleted)):
+    kept = index_servers(others)
+    removed = (
+        entry.server for entry in index.values() if missed.has_removed(entry) and not find_counterpart(kept, entry)
+    )
+    for entry in filter(None, map(index.get, dict.fromkeys((*deleted, *removed)))):
         yield from _change_entry(entry, backend, Admin.MAINT, entry.weight)
         if not backend.refuses_servers and not entry.refuses_deletion:
             yield DeleteServers((to_backend_server(entry),))
@@ -153,7 +188,7 @@ def _close_servers(
 ) -> Iterator[Operation]:
     """If no other server is in service, those that only an old state file has taken out are made ready first."""
     wanted = (server for server in closed if server.backend in ("", backend.name))
-    closing = [(entry, server.admin_state) for server in wanted if (entry := _find_counterpart(index, server))]
+    closing = [(entry, server.admin_state) for server in wanted if (entry := find_counterpart(index, server))]
     closed_names = {entry.server for entry, _ in closing}
     others = {entry.server: entry for entry in index.values() if entry.server not in closed_names}
     if not any(entry.serving for entry in others.values()):
@@ -173,15 +208,24 @@ def _change_entry(entry: PoolMember, backend: Backend, admin: Admin, weight: int
         yield SetAdminState(((to_backend_server(entry), admin),))
 
 
+def list_source_entries(source: BalancerView, backend: str) -> list[PoolMember]:
+    """Its entries in that backend; none if it cannot be read."""
+    has_backend = source.health is Health.UP and any(pool.name == backend for pool in source.pools)
+    return [entry for entry in source.servers if entry.backend == backend] if has_backend else []
+
+
 def _index_entries(view: BalancerView, backend: str) -> dict[str, PoolMember]:
+    return index_servers(entry for entry in view.servers if entry.backend == backend)
+
+
+def index_servers[ServerT: NamedServer](servers: Iterable[ServerT]) -> dict[str, ServerT]:
     """By name, by address, and by both."""
-    entries = (entry for entry in view.servers if entry.backend == backend)
-    return {key: entry for entry in entries for key in _list_keys(entry)}
+    return {key: server for server in servers for key in _list_keys(server)}
 
 
-def _find_counterpart(index: dict[str, PoolMember], other: PoolMember | DisabledServer) -> PoolMember | None:
+def find_counterpart[ServerT: NamedServer](index: Mapping[str, ServerT], other: NamedServer) -> ServerT | None:
     return next((index[key] for key in _list_keys(other) if key in index), None)
 
 
-def _list_keys(entry: PoolMember | DisabledServer) -> tuple[str, ...]:
+def _list_keys(entry: NamedServer) -> tuple[str, ...]:
     return (f"{entry.server} {entry.address}", f" {entry.address}", entry.server) if entry.address else (entry.server,)

@@ -8,7 +8,7 @@ from console.change.operations.balancers.checks import (
     check_successor_balancer,
 )
 from console.change.operations.balancers.operations import RestorePools, get_worker_id
-from console.change.operations.balancers.pool_state import list_restore_operations, make_balancer_view
+from console.change.operations.balancers.pool_state import make_balancer_view
 from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.values.evaluation import evaluate_checks, evaluate_health
 from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
@@ -133,7 +133,7 @@ class PoolsRestored(Immutable, Proof, tag="PoolsRestored"):
             return answer
         target_view = make_balancer_view(snapshot, name)
         source_view = make_balancer_view(snapshot, source)
-        if changes := list_restore_operations(target_view, source_view, self.restore_operation.disabled_servers):
+        if changes := self.restore_operation.list_changes(target_view, source_view):
             return ProofResult(False, f"{next(list_backend_servers(changes[0]))} does not have its state yet")
         if source and not (check := check_successor_balancer(snapshot, name, source, with_holds=False)).ok:
             return ProofResult(False, check.describe())

@@ -12,6 +12,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from console.change.operations.balancers.config_lines import ConfigLinesRestored, RestoreConfigLines
 from console.change.operations.balancers.operations import RestorePools, StartOrStopFailoverService
 from console.change.operations.balancers.proofs import PoolsRestored
 from console.change.values.plan import Plan, Step
@@ -20,7 +21,10 @@ from console.instances.plugin_instances import PluginInstances
 
 
 def restores_pools(plan: Plan) -> bool:
-    return any(isinstance(step.proof, PoolsRestored) or step.op.moves_virtual_address for step in plan.steps)
+    return any(
+        isinstance(step.proof, PoolsRestored | ConfigLinesRestored) or step.op.moves_virtual_address
+        for step in plan.steps
+    )
 
 
 def keep_servers_in_service(
@@ -56,7 +60,7 @@ def _drop_servers(part: Any, names: Collection[str]) -> Any:
         case RestorePools(disabled_servers=servers):
             kept = (entry for entry in servers if entry.server not in names or entry.admin_state is Admin.READY)
             return replace(part, disabled_servers=tuple(kept))
-        case PoolsRestored():
+        case PoolsRestored() | RestoreConfigLines() | ConfigLinesRestored():
             return replace(part, restore_operation=_drop_servers(part.restore_operation, names))
         case StartOrStopFailoverService():
             return replace(part, pool_restore=_drop_servers(part.pool_restore, names))

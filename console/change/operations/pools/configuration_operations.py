@@ -1,9 +1,16 @@
 """Changes of the load balancers' configuration, so that runtime changes survive a reload."""
 
 from msgspec import field
+from msgspec.structs import replace
 
-from console.change.operations.pools.operations import BackendServer, apply_in_order, mark_server_missing
+from console.change.operations.pools.operations import (
+    BackendServer,
+    apply_in_order,
+    mark_server_missing,
+    update_pool_members,
+)
 from console.change.values.operation import Operation
+from console.cluster.prediction import replace_named
 from console.cluster.snapshot import Snapshot
 from console.instances.plugin_instances import PluginInstances
 from console.ports.protocols import LineChange, Persists
@@ -27,6 +34,7 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
     """Write the lines of servers to the configuration of their load balancers, without a reload."""
 
     causes_election = False
+    writes_only_files = True
     edits: tuple[LineEdit, ...] = field(name="lines")
     best_effort: bool = field(name="thorough", default=False)
     """Continue after a refusal; for a rollback."""
@@ -50,10 +58,14 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
         )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        for line in self.edits:
-            if line.after is None:
-                snapshot = mark_server_missing(snapshot, line.location, missing=False)
-        return snapshot
+        written = {edit.location for edit in self.edits if edit.before is None}
+        for edit in self.edits:
+            snapshot = _predict_line(snapshot, edit)
+            if edit.after is None:
+                snapshot = mark_server_missing(snapshot, edit.location, missing=False)
+        return update_pool_members(
+            snapshot, lambda key, entry: replace(entry, dynamic=False) if key in written else entry
+        )
 
     def _group_changes(self) -> dict[str, list[LineChange]]:
         changes: dict[str, list[LineChange]] = {}
@@ -61,3 +73,18 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
             change = LineChange(line.location.backend, line.location.server, line.before, line.after)
             changes.setdefault(line.location.balancer, []).append(change)
         return changes
+
+
+def _predict_line(snapshot: Snapshot, edit: LineEdit) -> Snapshot:
+    """Only a line that is disabled, enabled or removed: the variants of any other are known to its plugin alone."""
+    location = edit.location
+    balancer = snapshot.find_balancer(location.balancer)
+    backend = snapshot.find_backend(location.balancer, location.backend)
+    line = backend.line_written(location.server) if backend else None
+    if balancer is None or backend is None or line is None or edit.after not in (None, line.ready, line.maint):
+        return snapshot
+    written = [other for other in backend.written if other is not line]
+    if edit.after is not None:
+        written.insert(backend.written.index(line), replace(line, line=edit.after, is_disabled_by_hand=False))
+    pools = tuple(replace(pool, written=tuple(written)) if pool is backend else pool for pool in balancer.pools)
+    return replace(snapshot, balancers=replace_named(snapshot.balancers, balancer.name, pools=pools))

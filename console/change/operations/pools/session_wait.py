@@ -28,6 +28,8 @@ CHOICES_ON_TIMEOUT = ("wait", "extend", "end-sessions", "undo")
 """The possible actions if sessions remain at the deadline."""
 GRACE_PERIOD_S = 30.0
 """How long sessions that cannot be seen get to end."""
+STICKY_GRACE_S = 5.0
+"""How long a drain waits for sticky clients that keep sending requests, before the maintenance moves them."""
 POLL_INTERVAL_S = 0.5
 READ_TIMEOUT_S = 10.0
 
@@ -44,6 +46,8 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
     """The entries whose load balancer does not count sessions."""
     precedes_stop: Uncompared[bool] = False
     """No requests may arrive that the stop would fail. Released plans have hashes without it."""
+    precedes_maint: Uncompared[bool] = False
+    """Maintenance and another wait follow."""
 
     @property
     def description(self) -> str:
@@ -70,11 +74,16 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
             return ProofResult(False, f"{_describe_new_requests(snapshot, pools)} Requests keep arriving")
         remaining: dict[str, int] = {}
         for pool in pools:
-            if pool.sessions is not None and pool.sessions + pool.queue:
+            if pool.sessions is not None and pool.sessions + pool.queue and not self._is_left_to_maint(pool, since_s):
                 remaining[pool.balancer] = remaining.get(pool.balancer, 0) + pool.sessions + pool.queue
         if not remaining:
             return ProofResult(True, "no session is counted; old workers were not checked")
         return ProofResult(False, _describe_sessions(snapshot, pools, remaining))
+
+    def _is_left_to_maint(self, pool: PoolMember, since_s: float) -> bool:
+        """A server with many sticky clients is never idle while it drains."""
+        is_busy = pool.sticky and pool.gets_late_requests and since_s >= STICKY_GRACE_S
+        return self.precedes_maint and is_busy and not pool.maint_ends_sessions
 
     def make_monitor(self, plugins: PluginInstances, deadline_s: float) -> ProofMonitor:
         return SessionDrainMonitor(self, plugins, deadline_s)
@@ -196,6 +205,7 @@ def make_session_wait_step(
     *,
     last: bool = False,
     stops: bool = False,
+    precedes_maint: bool = False,
 ) -> Step | None:
     """The step that waits for sessions to end, and asks what to do at the deadline; None without backends.
 
@@ -221,7 +231,7 @@ def make_session_wait_step(
     short = f"wait for its {'requests' if last else 'sessions'} to end"
     return make_wait_step(
         Abridged(f"wait until {server.name} has no {awaited}", short),
-        NoSessions(tuple(map(to_backend_server, pools)), uncounted, precedes_stop=stops),
+        NoSessions(tuple(map(to_backend_server, pools)), uncounted, precedes_stop=stops, precedes_maint=precedes_maint),
         deadline_s,
         stable_for_s=MIN_IDLE_TIME_S,
         timeout_choices=tuple(

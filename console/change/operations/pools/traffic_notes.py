@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from console.change.operations.pools.abilities import can_drain
+from console.change.operations.pools.abilities import list_uncounted_session_notes
 from console.change.values.plan import Plan
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.remaining_traffic import describe_fixes, join_routes
@@ -22,10 +22,10 @@ def list_drain_notes(snapshot: Snapshot, server: AppServer, *, then_maint: bool 
     """What works against a drain, and whom else it moves; with `then_maint`, maintenance follows it."""
     return (
         *_list_agent_notes(server),
-        *_list_sticky_notes(snapshot, server, then_maint=then_maint),
-        *_list_bypass_notes(server, then_maint=then_maint),
+        *(() if then_maint else _list_kept_client_notes(server)),
         *_list_alias_notes(server),
         *_list_connection_notes(snapshot, server),
+        *list_uncounted_session_notes(server),
         *_list_side_effects([entry for entry in server.entries if entry.admin is Admin.READY]),
     )
 
@@ -131,40 +131,14 @@ def _list_agent_notes(server: AppServer) -> Iterator[str]:
         yield f"{check} is turned off until `ready {server.name}`, so that it cannot end this state."
 
 
-def _list_sticky_notes(snapshot: Snapshot, server: AppServer, *, then_maint: bool) -> Iterator[str]:
-    pinned = [entry for entry in server.entries if entry.sticky and can_drain(snapshot, entry)]
-    if not pinned:
-        return
-    backends = ", ".join(sorted({f"{entry.backend} on {entry.balancer}" for entry in pinned}))
-    total = sum_sessions(pinned)
-    sessions = "unknown number of sessions" if total is None else pluralize(total, "session")
-    text = (
-        f"Sticky sessions in {backends}: clients that are bound to {server.name} can still reach it while it drains "
-        f"({sessions} now)."
-    )
-    if any(not bypass.ends_with_maint and bypass.is_for_sticky_clients for e in pinned for bypass in e.bypasses):
-        yield Abridged(text)  # the note on that rule has the way on
-    elif then_maint:
-        yield Abridged(f"{text} The maintenance that follows moves them to other servers.")
-    else:
-        short = f"Clients with a sticky session can still reach {server.name}. To move them, use `--sticky move`."
-        yield Abridged(f"{text} To move them to other servers, use `--sticky move`.", short)
-
-
-def _list_bypass_notes(server: AppServer, *, then_maint: bool) -> Iterator[str]:
+def _list_kept_client_notes(server: AppServer) -> Iterator[str]:
+    """For a drain with `--sticky keep`."""
     name = server.name
+    if pinned := [entry for entry in server.entries if entry.sticky]:
+        yield f"Clients with a sticky session in {join_backend_names(pinned)} can still reach {name}."
     bypasses = [(entry.balancer, bypass) for entry in server.entries for bypass in entry.bypasses]
     if ending := [pair for pair in bypasses if pair[1].ends_with_maint]:
-        text = f"Requests can still reach {name} through {join_routes(ending)} while it drains."
-        if then_maint:
-            yield f"{text} The maintenance that follows sends them to other servers."
-        else:
-            yield f"{text} {describe_fixes(name, ending)}"
-    if lasting := [pair for pair in bypasses if not pair[1].ends_with_maint]:
-        verb = "still reach" if any(bypass.is_used for _, bypass in lasting) else "can still reach"
-        loss = "" if all(bypass.is_redispatched for _, bypass in lasting) else ", and can fail if it is stopped"
-        text = f"Even in maintenance, requests {verb} {name} through {join_routes(lasting)}{loss}."
-        yield f"{text} {describe_fixes(name, lasting)}"
+        yield f"Requests can still reach {name} through {join_routes(ending)}. {describe_fixes(name, ending)}"
 
 
 def _list_alias_notes(server: AppServer) -> Iterator[str]:

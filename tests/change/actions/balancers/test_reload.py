@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 )
 async def test_a_drained_server_gets_no_client(tmp_path: Path, target: str, refusal: str, moves: bool) -> None:
     async with open_pair(tmp_path) as (session, world):
-        await run_action(session, "drain", "app2")
+        await run_action(session, "drain", "app2", sticky="keep", persist="no")
         world.balancers[target].config_read_only_reason = refusal
         clients, lines = Clients(world), dict(world.balancers[target].config_lines)
         await run_action(session, "reload", target)
@@ -29,7 +29,7 @@ async def test_a_drained_server_gets_no_client(tmp_path: Path, target: str, refu
 
 async def test_a_moment_that_cannot_be_avoided_needs_a_typed_confirmation(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        await run_action(session, "maint", "app2")
+        await run_action(session, "maint", "app2", persist="no")
         world.balancers["lb1"].config_read_only_reason = "read-only"
         plan = await make_plan(session, "reload", "lb1")
         assert (plan.text_to_type, plan.impact.summary[:23]) == ("lb1", "requests can reach app2")
@@ -48,8 +48,8 @@ async def test_an_error_after_the_plan_was_made_is_refused(tmp_path: Path) -> No
 
 async def test_the_file_decides_on_weights_except_for_zero(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        await run_action(session, "set-weight", "app1", weight=50)
-        await run_action(session, "set-weight", "app2", weight=0)
+        await run_action(session, "set-weight", "app1", weight=50, persist="no")
+        await run_action(session, "set-weight", "app2", weight=0, persist="no")
         plan = await make_plan(session, "reload", "lb1")
         assert [check.actual for check in plan.checks if not check.ok] == ["the configuration gives app1 weight 100"]
         await complete(session, plan)

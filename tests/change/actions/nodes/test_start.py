@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from console.change.operations.balancers.operations import RestorePools
 from console.change.operations.nodes.operations import StartOrStopService
 from console.change.operations.nodes.proofs import MemberRejoined
 from console.change.planning.registry import find_action
@@ -41,7 +42,8 @@ def plan(snapshot: Snapshot, target: str, **given: Any) -> Plan:
 def test_every_kind_of_node_is_started_and_must_work_again(target: str, works: str) -> None:
     made = plan(stopped(target), target)
     assert not made.blocking_checks
-    assert [step.op for step in made.steps] == [StartOrStopService(target, "start"), Wait()]
+    restores = [RestorePools("lb1", "lb2", ())] if target == "lb1" else []
+    assert [step.op for step in made.steps] == [StartOrStopService(target, "start"), Wait(), *restores]
     assert made.steps[0].undo == StartOrStopService(target, "stop")
     assert made.steps[1].proof.description == works
     assert made.text_to_type is None
@@ -101,14 +103,6 @@ def test_a_server_in_maintenance_stays_there_and_the_reason_is_shown() -> None:
     assert warned(made) == f"reason why app2 is out of service: {held}"
     assert made.notes == ("app2 stays out of service (maint). `ready app2` puts it back into service.",)
     assert made.steps[1].proof.description == "app2 passes its health check"
-
-
-def test_a_load_balancer_may_forget_what_is_out_of_service() -> None:
-    made = plan(stopped("lb1", with_pools(calm(), "app2", "lb2", admin=Admin.DRAIN)), "lb1")
-    assert made.notes == (
-        "A server that was configured elsewhere while lb1 was down is not added to it.",
-        "lb1 starts with its own configuration and may send traffic to app2: repeat the drain then.",
-    )
 
 
 def test_the_first_member_of_a_set_that_is_down_needs_no_name_to_be_typed() -> None:

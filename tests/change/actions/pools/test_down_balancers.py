@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation, Run
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Admin, Health
@@ -75,7 +76,7 @@ def test_it_needs_recent_proof_and_another_load_balancer(action: str, other: Hea
 
 async def test_a_server_that_was_started_meanwhile_has_lost_no_drain(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        await finish(session.start(session.make_plan("stop", "app2"), TYPED))
+        await finish(session.start(session.make_plan("stop", "app2", TEMPORARY), TYPED))
         world.kill("lb2")
         await session.refresh("app2")
         await finish(session.start(session.make_plan("start", "app2"), TYPED))
@@ -86,7 +87,7 @@ async def test_a_server_that_was_started_meanwhile_has_lost_no_drain(tmp_path: P
 
 async def test_a_lost_drain_ends_when_another_console_makes_the_server_ready(tmp_path: Path) -> None:
     async with memory_session(tmp_path / "first") as (session, world):
-        await finish(session.start(session.make_plan("maint", "app2"), TYPED))
+        await finish(session.start(session.make_plan("maint", "app2", TEMPORARY), TYPED))
         world.reload("lb2")
         assert "drain-lost" in await read_codes(session)
         async with memory_session(tmp_path / "other", name=session.cluster) as (other, _):

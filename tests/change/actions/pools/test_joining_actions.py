@@ -6,6 +6,8 @@ from typing import Any
 import pytest
 
 from console.change.operations.pools.abilities import check_capabilities
+from console.change.operations.pools.configuration_operations import WriteConfigLines
+from console.change.operations.pools.configuration_proofs import HasConfigLines
 from console.change.operations.pools.join_proofs import (
     PassesHealthChecks,
     ServerDeleted,
@@ -60,7 +62,7 @@ def without(snapshot: Snapshot, name: str, **where: str) -> Snapshot:
 def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_raised_in_steps() -> None:
     made = added()
     assert not made.blocking_checks
-    join, trial, first, second, third = made.steps
+    join, trial, first, second, third, write = made.steps
     assert isinstance(join.op, AddServers)
     assert [(e.location.balancer, e.location.backend) for e in join.op.server_specs] == PLACES
     assert {(e.address, e.weight, e.options) for e in join.op.server_specs} == {
@@ -75,7 +77,10 @@ def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_
         ServesWithoutErrors,
         ServesWithoutErrors,
         ServesWithoutErrors,
+        HasConfigLines,
     ]
+    assert isinstance(write.op, WriteConfigLines)
+    assert {edit.after for edit in write.op.edits} == {"server app4 10.0.1.14:8080 check weight 100"}
     assert [
         {w for _, w in step.proof.weights} for step in made.steps if isinstance(step.proof, ServesWithoutErrors)
     ] == [
@@ -94,33 +99,25 @@ def test_every_step_of_add_server_has_a_rollback() -> None:
 
 
 def test_each_weight_is_watched_for_the_requested_time() -> None:
-    assert [step.stable_for_s for step in added(hold=60).steps[2:]] == [60.0, 60.0, 60.0]
+    assert [step.stable_for_s for step in added(hold=60).steps[2:-1]] == [60.0, 60.0, 60.0]
     assert all(step.timeout_s > step.stable_for_s for step in added(hold=60).steps)
 
 
 def test_a_server_gets_the_weight_of_the_others_or_the_requested_one() -> None:
     snapshot = with_pools(with_spare_server(calm()), "app1", balancer="lb2", weight=40)
     snapshot = with_pools(snapshot, "app2", balancer="lb2", weight=40)
-    last = added(snapshot).steps[-1].op
+    last = added(snapshot).steps[-2].op
     assert isinstance(last, SetWeights)
     assert [weight for _, weight in last.weights] == [100, 100, 40, 40]
-    asked = added(weight=20).steps[-1].op
+    asked = added(weight=20).steps[-2].op
     assert isinstance(asked, SetWeights)
     assert {weight for _, weight in asked.weights} == {20}
 
 
 def test_a_weight_too_small_for_steps_is_set_at_once_with_a_note() -> None:
     made = added(weight=1)
-    assert len(made.steps) == 3
+    assert len(made.steps) == 4
     assert "the server gets its full weight at once" in made.notes[-1]
-
-
-def test_the_lines_needed_to_survive_a_reload_are_shown() -> None:
-    assert added().notes == tuple(
-        f"A reload of lb1 and lb2 removes the server, unless you add this line to backend {backend}: "
-        "server app4 10.0.1.14:8080 check weight 100"
-        for backend in ("app", "web")
-    )
 
 
 def test_notes_of_a_load_balancer_are_shown_with_their_backends() -> None:
@@ -190,8 +187,9 @@ def test_targets_are_spare_servers_and_servers_missing_in_a_backend() -> None:
 def test_a_server_is_deleted_after_drain_and_maintenance_and_the_rollback_restores_it() -> None:
     made = plan(calm(), "remove-server")
     assert not made.blocking_checks
-    assert [type(step.op) for step in made.steps] == [SetAdminState, Wait, SetAdminState, Wait, DeleteServers]
-    deletion = made.steps[-1]
+    kinds = [type(step.op) for step in made.steps]
+    assert kinds == [SetAdminState, Wait, SetAdminState, Wait, DeleteServers, WriteConfigLines]
+    deletion = made.steps[-2]
     assert isinstance(deletion.undo, AddServers)
     assert {(e.address, e.weight, e.options, e.has_health_check) for e in deletion.undo.server_specs} == {
         ("10.0.1.12:8080", 100, "check inter 2s", True)
@@ -202,7 +200,7 @@ def test_a_server_is_deleted_after_drain_and_maintenance_and_the_rollback_restor
 
 def test_a_server_in_maintenance_is_deleted_without_another_drain() -> None:
     made = plan(with_pools(calm(), "app2", admin=Admin.MAINT), "remove-server")
-    assert [type(step.op) for step in made.steps] == [Wait, DeleteServers]
+    assert [type(step.op) for step in made.steps] == [Wait, DeleteServers, WriteConfigLines]
 
 
 def test_the_last_server_in_service_is_not_removed() -> None:
@@ -219,17 +217,6 @@ def test_removing_one_of_three_is_safe_and_one_of_two_is_degraded() -> None:
     assert (two.impact.grade, two.text_to_type) == (SafetyGrade.DEGRADED, "app2")
 
 
-def test_a_note_warns_that_a_reload_adds_a_configured_server_again() -> None:
-    [note] = [n for n in plan(calm(), "remove-server").notes if "reload" in n]
-    assert note == (
-        "The next reload adds app2 again: "
-        "it is in the configuration of app on lb1, app on lb2, web on lb1 and web on lb2."
-    )
-    assert not [n for n in plan(with_pools(calm(), "app2", dynamic=True), "remove-server").notes if "reload" in n]
-    unseen = plan(with_pools(calm(), "app2", dynamic=None), "remove-server").notes[-1]
-    assert unseen.startswith("Whether app2 is in the configuration of ")
-
-
 def test_a_server_is_not_removed_from_a_backend_that_cannot_add_it_again() -> None:
     snapshot = with_backend(calm(), "lb1", "app", refuses_servers="`balance static-rr` does not")
     assert "lb1 can change servers in app without a reload" in refusal(plan(snapshot, "remove-server"))
@@ -237,7 +224,7 @@ def test_a_server_is_not_removed_from_a_backend_that_cannot_add_it_again() -> No
 
 def test_a_weight_is_set_in_every_backend_and_rolled_back_to_each_previous_weight() -> None:
     snapshot = with_pools(calm(), "app2", balancer="lb2", weight=60)
-    [step] = plan(snapshot, "set-weight", weight=30).steps
+    step, _ = plan(snapshot, "set-weight", weight=30).steps
     assert isinstance(step.op, SetWeights)
     assert {weight for _, weight in step.op.weights} == {30}
     assert isinstance(step.undo, SetWeights)
@@ -267,14 +254,6 @@ def test_weight_zero_is_checked_like_a_drain() -> None:
     alone = with_pools(two, "app1", admin=Admin.DRAIN)
     assert "every backend of app2: 0 / at least 1" in refusal(plan(alone, "set-weight", weight=0))
     assert not plan(alone, "set-weight", weight=1).blocking_checks
-
-
-def test_a_note_warns_that_a_reload_reverts_a_weight_that_is_not_configured() -> None:
-    assert plan(calm(), "set-weight", weight=30).notes == (
-        "The next reload reverts this change: the configuration has weight 100 in app on lb1, 100 in app on lb2, "
-        "100 in web on lb1 and 100 in web on lb2.",
-    )
-    assert plan(with_pools(calm(), "app2", written_weight=30), "set-weight", weight=30).notes == ()
 
 
 def test_a_backend_that_cannot_change_weights_refuses_with_its_reason() -> None:

@@ -27,7 +27,7 @@ def refusal(made: Plan) -> str:
 
 
 def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
-    made = plan(calm())
+    made = plan(calm(), sticky="keep", persist="no")
     assert not made.blocking_checks
     drained, waited = made.steps
     assert isinstance(drained.op, SetAdminState)
@@ -155,13 +155,10 @@ def test_an_unknown_cluster_refuses_every_change() -> None:
         assert plan(unknown(), action).blocking_checks
 
 
-def test_a_note_warns_of_sticky_sessions() -> None:
-    note, _ = plan(calm()).notes
-    assert "web on lb1, web on lb2" in note
-    assert "To move them to other servers, use `--sticky move`." in note
-    for action in ("maint", "remove-server"):
-        assert plan(calm(), action).notes[0].endswith("The maintenance that follows moves them to other servers.")
-    assert not any("Sticky" in note for note in plan(with_pools(calm(), "app2", sticky=False)).notes)
+def test_only_a_drain_that_keeps_sticky_clients_has_a_note_on_them() -> None:
+    note = "Clients with a sticky session in web on lb1 and web on lb2 can still reach app2."
+    assert plan(calm(), sticky="keep").notes == (note,)
+    assert [plan(calm(), action).notes for action in ("drain", "maint", "remove-server")] == [(), (), ()]
 
 
 def test_an_agent_check_is_turned_off_with_a_note() -> None:
@@ -170,7 +167,7 @@ def test_an_agent_check_is_turned_off_with_a_note() -> None:
     for action in ("drain", "maint", "remove-server"):
         assert note in plan(with_agent, action).notes
     by_its_agent = with_pools(draining(), "app2", agent=True)
-    assert len(plan(by_its_agent).steps) == 2, "the agent could end this drain"
+    assert len(plan(by_its_agent, sticky="keep", persist="no").steps) == 2, "the agent could end this drain"
     assert any("request it again within seconds" in note for note in plan(by_its_agent, "ready").notes)
 
 
@@ -185,7 +182,7 @@ def test_ready_turns_an_agent_check_on_again() -> None:
 
 
 def test_draining_a_drained_server_needs_no_step() -> None:
-    assert plan(draining()).steps == ()
+    assert plan(draining(), sticky="keep", persist="no").steps == ()
     assert not plan(draining()).blocking_checks
 
 
@@ -198,7 +195,7 @@ def test_a_partial_drain_is_completed_and_rolled_back_to_the_partial_state() -> 
 
 def test_maint_drains_waits_and_then_sets_maintenance() -> None:
     made = plan(calm(), "maint")
-    drained, waited, maintained, last_wait = made.steps
+    drained, waited, maintained, last_wait, _ = made.steps
     assert last_wait.proof == waited.proof
     assert isinstance(maintained.op, SetAdminState)
     assert {admin for _, admin in maintained.op.states} == {Admin.MAINT}
@@ -207,7 +204,7 @@ def test_maint_drains_waits_and_then_sets_maintenance() -> None:
 
 
 def test_maint_of_a_drained_server_still_waits_for_its_sessions() -> None:
-    waited, maintained, _ = plan(draining(), "maint").steps
+    waited, maintained, *_ = plan(draining(), "maint").steps
     assert isinstance(waited.op, Wait)
     assert isinstance(maintained.op, SetAdminState)
 
@@ -227,7 +224,7 @@ def test_the_hash_depends_on_the_state_that_the_plan_was_made_from() -> None:
 
 def test_the_steps_that_differ_are_named_if_the_state_is_the_same() -> None:
     before = plan(calm(), "maint")
-    drained, waited, maintained, _ = before.steps
+    drained, waited, maintained, *_ = before.steps
     drained = replace(drained, command="lb1: set app2 drain\nlb2: set app2 drain")
     before = replace(before, steps=(drained, waited, maintained))
 
@@ -276,9 +273,9 @@ def test_an_unknown_action_is_refused_with_the_closest_name() -> None:
 @pytest.mark.parametrize(
     ("until", "seconds"), [("open", None), ("90s", 90), ("30m", 1800), ("2h", 7200), ("1d", 86400), ("2h30m", 9000)]
 )
-@pytest.mark.parametrize(("action", "admin"), [("drain", Admin.DRAIN), ("maint", Admin.MAINT)])
-def test_until_sets_the_end_of_the_hold(action: str, admin: Admin, until: str, seconds: int | None) -> None:
-    hold = plan(calm(), action, until=until).hold
+@pytest.mark.parametrize(("options", "admin"), [({"sticky": "keep"}, Admin.DRAIN), ({}, Admin.MAINT)])
+def test_until_sets_the_end_of_the_hold(options: dict[str, str], admin: Admin, until: str, seconds: int | None) -> None:
+    hold = plan(calm(), until=until, **options).hold
     assert hold
     assert (hold.admin_state, hold.duration_s) == (admin, seconds)
 
@@ -311,7 +308,8 @@ def test_a_passed_check_shows_no_fix() -> None:
     ("health", "sticky", "stays"), [(Health.DOWN, True, True), (Health.DOWN, False, False), (Health.UP, True, False)]
 )
 def test_a_drain_sends_no_sticky_clients_to_a_server_that_is_down(health: Health, sticky: bool, stays: bool) -> None:
-    made = plan(with_server(with_pools(calm(), "app2", admin=Admin.MAINT, sticky=sticky), "app2", health=health))
+    in_maint = with_server(with_pools(calm(), "app2", admin=Admin.MAINT, sticky=sticky), "app2", health=health)
+    made = plan(in_maint, sticky="keep", persist="no")
     assert not made.blocking_checks
     assert bool(made.steps) is not stays
     assert any("stays in maintenance" in note for note in made.notes) is stays

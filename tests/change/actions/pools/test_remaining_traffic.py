@@ -8,15 +8,17 @@ from typing import Any
 
 import pytest
 
+from console.change.operations.pools.session_wait import STICKY_GRACE_S
 from console.cluster.remaining_traffic import describe_hold, is_out_of_service
-from console.cluster.snapshot import Admin, Snapshot
+from console.cluster.snapshot import Admin, SavedState, Snapshot
 from console.cluster.snapshot.bypass import RECENT_REQUEST_S, Bypass
 from console.session import Session
 from console.values.outcome import Outcome
 from plugins.memory import World
 from tests.change.actions.pools.test_ready import make_plan
-from tests.change.engine.runs import add_hold, finish, measure_duration_s, start_as_person
+from tests.change.engine.runs import add_hold, finish, measure_duration_s, read_plan, start_as_person
 from tests.change.memory_session import memory_session
+from tests.change.planning import limits
 from tests.cluster.pictures import calm, with_pools
 
 pytestmark = pytest.mark.virtual_time
@@ -57,13 +59,13 @@ def find_messages(snapshot: Snapshot) -> dict[str, str]:
 
 async def test_a_drain_that_a_rule_goes_around_is_not_done_until_the_maintenance(tmp_path: Path) -> None:
     async with open_site(tmp_path, RULE, (Admin.READY, Admin.DRAIN)) as (session, world):
-        result = await finish(await start_as_person(session, "drain", "app2"), Outcome.PARTIAL)
+        result = await finish(await start_as_person(session, "drain", "app2", sticky="keep"), Outcome.PARTIAL)
         assert result.endswith("still gets requests through `rule` in app on lb1. To stop them, run `maint app2`")
         assert world.get_admin_states("app2") == {Admin.DRAIN}
         messages = find_messages(await session.refresh())
         assert "`rule`" in messages["server-still-used"]
         assert messages["server-drained"].startswith("app2 is draining on")
-        await finish(await start_as_person(session, "maint", "app2"))
+        await finish(await start_as_person(session, "drain", "app2"))
         messages = find_messages(await session.refresh())
         assert list(messages) == ["server-drained"]
         assert messages["server-drained"].startswith("app2 is out of service")
@@ -103,7 +105,7 @@ async def test_sticky_clients_are_a_fact_only_if_they_were_counted(
     tmp_path: Path, states: tuple[Admin, ...], note: str
 ) -> None:
     async with open_site(tmp_path, None, states, "web") as (session, _):
-        run = await start_as_person(session, "drain", "app2")
+        run = await start_as_person(session, "drain", "app2", sticky="keep")
         await finish(run)
         assert run.remaining_clients_note.startswith(note)
 
@@ -157,9 +159,6 @@ def test_when_a_server_is_out_of_service(changes: dict[str, Any], is_out: bool) 
 @pytest.mark.parametrize(
     ("action", "changes", "text"),
     [
-        ("drain", {"bypasses": (RULE,)}, "through `rule` in app on lb1 and lb2 while it drains. To stop them, run"),
-        ("maint", {"bypasses": (RULE,)}, "The maintenance that follows sends them to other servers"),
-        ("restart", {"bypasses": (FORCED,)}, "and can fail if it is stopped. To stop them, remove `force`."),
         ("drain", {"side_effects": ("a hash moves all",)}, "In app on lb1 and app on lb2, a hash moves all."),
         ("drain", {"long_connections": "WebSockets", "sessions": 2}, "It has 4 sessions there; `--at-deadline"),
         ("ready", {"weight": 0}, "because its weight is 0. Run `set-weight app2`."),
@@ -171,3 +170,45 @@ def test_when_a_server_is_out_of_service(changes: dict[str, Any], is_out: bool) 
 def test_the_plan_names_what_does_not_follow_the_state(action: str, changes: dict[str, Any], text: str) -> None:
     assert text in " ".join(make_plan(with_pools(calm(), "app2", backend="app", **changes), action).notes)
     assert text not in " ".join(make_plan(calm(), action).notes)
+
+
+@pytest.mark.parametrize(
+    ("changes", "state"),
+    [({}, Admin.DRAIN), ({"sticky": True}, Admin.MAINT), ({"bypasses": (RULE,)}, Admin.MAINT)],
+)
+def test_a_drain_ends_in_maintenance_where_clients_would_stay(changes: dict[str, Any], state: Admin) -> None:
+    saved = SavedState(path="/state", admin=Admin.READY)
+    snapshot = with_pools(calm(), "app2", **{"sticky": False, "saved": saved, **changes})
+    plan = limits.make_plan(snapshot, "drain app2")
+    assert (plan.hold.admin_state, plan.notes, plan.text_to_type) == (state, (), None)
+    assert limits.make_plan(snapshot, "drain app2 sticky=keep").hold.admin_state is Admin.DRAIN
+
+
+@pytest.mark.parametrize(
+    ("action", "bypass", "is_safe"),
+    [
+        ("drain", FORCED, False),
+        ("maint", REDISPATCHED, False),
+        ("restart", FORCED, False),
+        ("restart", REDISPATCHED, True),
+        ("maint", RULE, True),
+    ],
+)
+async def test_a_route_that_no_step_can_close_is_not_safe(
+    tmp_path: Path, action: str, bypass: Bypass, is_safe: bool
+) -> None:
+    async with open_site(tmp_path, bypass, ()) as (session, _):
+        plan = await read_plan(session, action, "app2")
+    assert (plan.text_to_type is None) is is_safe
+    assert any("remove `force`" in note for note in plan.notes) is not is_safe
+
+
+async def test_a_drain_does_not_wait_for_sticky_clients_that_keep_sending(tmp_path: Path) -> None:
+    async with open_site(tmp_path, None, (Admin.READY, Admin.DRAIN), "web") as (session, world):
+        overrides = world.balancers["lb1"].pool_member_overrides
+        overrides["web", "app2"] = {"sessions": 3}
+        world.balancers["lb2"].before_command_hook = lambda command: command.endswith("maint") and overrides.clear()
+        run = await start_as_person(session, "drain", "app2")
+        await finish(run)
+        assert STICKY_GRACE_S < measure_duration_s(run) < run.plan.parameters["deadline"] / 2
+        assert run.remaining_clients_note == ""

@@ -1,4 +1,4 @@
-"""Plans and findings for load balancers with a state file, and the drain that moves sticky clients."""
+"""Plans and findings for load balancers with a state file."""
 
 from typing import Any
 
@@ -8,8 +8,10 @@ from console.change.operations.balancers.operations import RestorePools
 from console.change.operations.balancers.pool_state import DisabledServer
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
+from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.snapshot import Admin, SavedState, Snapshot
-from tests.cluster.pictures import calm, with_pools
+from tests.change.planning import limits
+from tests.cluster.pictures import calm, with_backend, with_pools
 
 
 def make_plan(snapshot: Snapshot, name: str, **given: Any) -> Plan:
@@ -21,42 +23,18 @@ def with_file(running: Admin, saved: Admin, **fields: Any) -> Snapshot:
     return with_pools(calm(), "app2", admin=running, saved=SavedState(path="/state", admin=saved, **fields))
 
 
-@pytest.mark.parametrize("action", ["drain", "maint", "stop"])
-def test_a_plan_mentions_reloads_only_if_the_file_is_not_written(action: str) -> None:
-    def join_notes(**fields: Any) -> str:
-        return " ".join(make_plan(with_file(Admin.READY, Admin.READY, **fields), action).notes)
-
-    assert "reload" not in join_notes()
-    assert "only if the site saves it in /state first" in join_notes(is_foreign=True)
-    assert "lb1 and lb2 can end this state of app2: no access." in join_notes(problem="no access")
-
-
 @pytest.mark.parametrize(("running", "saved"), [(Admin.READY, Admin.DRAIN), (Admin.MAINT, Admin.READY)])
 def test_repeating_the_running_state_corrects_the_file(running: Admin, saved: Admin) -> None:
     snapshot = with_file(running, saved)
     [op] = [step.op for step in make_plan(snapshot, running).steps if not step.op.is_wait]
     assert op.new_admin_state is running
     assert not make_plan(op.predict_snapshot(snapshot), running).steps
-    assert not make_plan(with_file(running, saved, is_foreign=True), running).steps
+    assert not make_plan(with_file(running, saved, is_foreign=True), running, persist="no").steps
 
 
-@pytest.mark.parametrize("is_sticky", [True, False])
-def test_a_drain_offers_to_move_sticky_clients(is_sticky: bool) -> None:
-    snapshot = with_pools(calm(), "app2", sticky=is_sticky)
-    offered = [parameter.name for parameter in find_action("drain").list_parameters(snapshot, "app2")]
-    assert ("sticky" in offered) is is_sticky
-    moving = make_plan(snapshot, "drain", sticky="move")
-    expected = make_plan(snapshot, "maint" if is_sticky else "drain")
-    assert (moving.steps, moving.hold) == (expected.steps, expected.hold)
-    assert "sticky" not in make_plan(snapshot, "drain").parameters
-
-
-def test_a_state_that_the_file_refuses_is_noted_and_not_repeated() -> None:
-    before = with_file(Admin.READY, Admin.READY, refuses_drain="it would not start")
-    assert "reload" not in " ".join(make_plan(before, "maint").notes)
-    assert "can end this state of app2: it would not start." in " ".join(make_plan(before, "drain").notes)
+def test_a_state_that_the_file_refuses_is_reported_and_not_repeated() -> None:
     after = with_file(Admin.DRAIN, Admin.READY, refuses_drain="it would not start")
-    assert not make_plan(after, "drain").steps
+    assert not make_plan(after, "drain", sticky="keep", persist="no").steps
     [finding] = [finding for finding in after.findings if finding.code == "state-file-differs"]
     assert finding.message.endswith("cannot be saved: it would not start.")
 
@@ -70,6 +48,24 @@ def test_a_restart_without_a_peer_ends_an_old_saved_state_only_to_keep_the_servi
     assert [s.name for s in after.app_servers if any(e.serving and e.balancer == "lb1" for e in s.entries)] == serving
 
 
-def test_ready_warns_of_a_setting_that_the_file_overrides() -> None:
+def test_a_setting_that_the_file_overrides_is_a_risk_of_ready() -> None:
     plan = make_plan(with_file(Admin.MAINT, Admin.MAINT, conflict="old port"), "ready")
-    assert [check.result for check in plan.checks if "old port" in check.actual] == ["warning"]
+    assert [risk.kind for risk in plan.risks if "old port" in risk.text] == [RiskKind.CLIENT_HARM]
+
+
+@pytest.mark.parametrize(
+    ("refusal", "is_reported"),
+    [
+        ("the check whether haproxy.cfg is writable did not finish within 2 s", True),
+        ("cannot read haproxy.cfg: Permission denied", True),
+        ("set `config` to the path of haproxy.cfg, and `socket` to a unix:// or ssh:// address", False),
+    ],
+)
+def test_ready_does_not_take_a_file_that_it_could_not_read_for_one_without_disabled_lines(
+    refusal: str, is_reported: bool
+) -> None:
+    snapshot = with_backend(
+        with_pools(calm(), "app2", admin=Admin.MAINT), "lb1", "app", written=(), refuses_lines=refusal
+    )
+    plan = limits.make_plan(snapshot, "ready app2")
+    assert any(refusal in check.actual for check in plan.checks if not check.ok) is is_reported

@@ -10,6 +10,7 @@ from console.change.actions.pools.ended_sessions import warn_of_ended_sessions
 from console.change.operations.pools.ended_sessions import list_ended_sessions
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.snapshot import Admin, Snapshot
 from plugins.memory import World
 from tests.change.engine.runs import finish, start_as_person
@@ -78,7 +79,7 @@ def test_without_long_connections_the_limit_is_only_a_note() -> None:
         ("ready", Admin.MAINT, 3, 1, 0),
         ("ready", Admin.MAINT, 0, 0, 1),
         ("ready", Admin.DRAIN, 3, 0, 0),
-        ("drain", Admin.MAINT, 3, 1, 0),
+        ("drain", Admin.MAINT, 3, 0, 0),
         ("drain", Admin.READY, 3, 0, 0),
         ("restart", Admin.READY, 3, 1, 0),
     ],
@@ -90,6 +91,7 @@ def test_the_end_of_maintenance_ends_the_sessions_of_backups(
     plan = make_plan(with_pools(snapshot, "app2", "lb1", "app", admin=admin, backup_ending_rule="rule"), action)
     assert len(list_warnings(plan, "`rule` on lb1 ends about 3 sessions of app3")) == warnings
     assert sum("`rule`" in note for note in plan.notes) == notes
+    assert (Risk(RiskKind.CLIENT_HARM, "it ends open sessions") in plan.risks) is bool(warnings)
 
 
 async def test_a_result_names_the_ended_sessions_of_a_backup(tmp_path: Path) -> None:

@@ -1,0 +1,48 @@
+"""`--persist`, with which a change of a server need not last through a reload."""
+
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from console.change.values.action import Parameter, ParameterValue
+from console.change.values.plan import Plan
+from console.cluster.snapshot import Snapshot
+
+NO = "no"
+YES = "yes"
+FORCE = "force"
+LASTING_CHECK_NAME = "the change lasts through a reload"
+
+
+def _may_need_lines(snapshot: Snapshot, target: str) -> bool:
+    is_member = snapshot.find_member(target) and not snapshot.find_app_server(target)
+    return not is_member and any(not pool.lasts for balancer in snapshot.balancers for pool in balancer.pools)
+
+
+PERSIST_PARAMETER = Parameter(
+    name="persist",
+    value_type=str,
+    default=YES,
+    description="Write the change to the load balancers' configuration, where a reload would otherwise revert it",
+    choices=(NO, YES),
+    hint="no: the next reload may revert it",
+    applies_to=_may_need_lines,
+    is_rare=True,
+)
+PERSIST_RETURN_PARAMETER = replace(
+    PERSIST_PARAMETER,
+    description="Require that a reload leaves the server in service; force also removes a `disabled` written by hand",
+    choices=(NO, YES, FORCE),
+    hint="force: also if disabled by hand",
+)
+TEMPORARY = {PERSIST_PARAMETER.name: NO}
+
+
+def must_last(snapshot: Snapshot, parameters: Mapping[str, ParameterValue]) -> bool:
+    """Whether a plan writes the configuration where that is needed, and is not safe if it cannot."""
+    return snapshot.persists_changes and parameters.get(PERSIST_PARAMETER.name, NO) != NO
+
+
+def promises_to_last(plan: Plan, snapshot: Snapshot) -> bool:
+    """Whether the plan was confirmed as a lasting change."""
+    return must_last(snapshot, plan.parameters) and all(check.name != LASTING_CHECK_NAME for check in plan.checks)
