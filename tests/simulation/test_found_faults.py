@@ -1,7 +1,10 @@
 """Each scenario has once violated a promise. Its text shows that the story still reaches that moment."""
 
+import re
+
 import pytest
 
+from console.change.operations.pools.persist_option import TEMPORARY
 from tests.simulation.play import play
 from tests.simulation.scenario import (
     Act,
@@ -36,7 +39,7 @@ CASES = {
     ),
     "a server hangs right after an election, and a drained one works": (
         Site(server_count=2, requests_per_s=0.0, has_probe=False),
-        [Act("drain", "app2"), Fault("crash", "db1"), Wait(12), Fault("hang", "app1"), FollowCard()],
+        [Act("drain", "app2", TEMPORARY), Fault("crash", "db1"), Wait(12), Fault("hang", "app1"), FollowCard()],
         "run ready app2",
     ),
     "a new member outranks the Primary": (
@@ -181,16 +184,16 @@ CASES = {
         [Act("add-server", "app9", {"hold": "1s"}), Fault("errors", "app1"), Wait(12), Act("restart", "app2")],
         "more requests go to app1",
     ),
-    "a reload that disables the only working server": (
+    "a reload after the return of the only working server": (
         Site(server_count=2),
         [
-            Act("maint", "app1", {"persist": "yes"}),
+            Act("maint", "app1"),
             Act("ready", "app1"),
             Fault("errors", "app2"),
             Wait(12),
             Act("reload", "lb1"),
         ],
-        "the configuration disables app1",
+        "run reload lb1: SAFE",
     ),
     "the start of a crashed service that is a load balancer too": (
         Site(shares_machines=True, shares_service=True),
@@ -260,7 +263,7 @@ CASES = {
     "the standby lacks the last server of a backend": (
         Site(admin_servers=("app1",)),
         [
-            Act("add-server", "app9", {"hold": "1s"}),
+            Act("add-server", "app9", {"hold": "1s", **TEMPORARY}),
             Fault("power cut", "lb2", 5),
             Wait(12),
             Fault("crash", "app1"),
@@ -271,7 +274,7 @@ CASES = {
     "a move to a standby that has only the failing server": (
         Site(admin_servers=("app1",)),
         [
-            Act("add-server", "app9", {"hold": "1s"}),
+            Act("add-server", "app9", {"hold": "1s", **TEMPORARY}),
             Fault("errors", "app1"),
             Wait(12),
             Act("reload", "lb2"),
@@ -665,10 +668,10 @@ CASES = {
     "an outage of the database that hides a failing server": (
         Site(balancer_count=1, shares_machines=True, names_members=True, admin_servers=("app1", "app2")),
         [
-            Act("stop", "app1"),
+            Act("stop", "app1", TEMPORARY),
             Fault("errors", "app2"),
             Wait(6),
-            Act("maint", "app1"),
+            Act("maint", "app1", TEMPORARY),
             Fault("hang", "db1"),
             Wait(1),
             Wait(6),
@@ -710,7 +713,7 @@ CASES = {
             Fault("errors", "app2"),
             FollowCard(),
         ],
-        "can lose 0 application servers, 1 member, 0 load balancers, 0 machines",
+        "can lose 1 application server, 1 member, 1 load balancer, 1 machine",
     ),
     "an unfinished run beside a stopped runbook": (
         Site(members="arbiter", admin_servers=("app1",), checks_database=True),
@@ -1013,7 +1016,7 @@ CASES = {
             Act("set-weight", "app2", {"weight": "0"}),
             FollowCard(2),
         ],
-        "done: Set the weight of app2 to 100",
+        "done: Set the weight of app2 to that of the other servers",
     ),
     "a member cannot start, one is stopped, and the console cannot read the third": (
         Site(shares_machines=True),
@@ -1164,7 +1167,7 @@ def test_the_card_lets_no_client_into_a_downtime(balancer_count: int, crashed: l
     timeline = play(Scenario(Site(balancer_count=balancer_count), events))
     story = "\n".join(timeline.story).partition("the runbook has stopped")[2]
     assert timeline.violation is None, story
-    assert "DEGRADED, ann has begun a planned downtime" in story, story
+    assert re.search("DEGRADED, .*ann has begun a planned downtime", story), story
     assert "clients: app 100%" not in story, story
 
 
@@ -1179,7 +1182,7 @@ def test_the_card_does_not_end_a_downtime_after_a_drain() -> None:
 
 def test_the_rollback_of_a_decommission_names_a_way_on_that_works() -> None:
     runbook = FollowRunbook("decommission", {"server": "app1", "member": "db3"})
-    events = [Interrupt(6), runbook, Recover(rolls_back=True), Wait(6), Recover()]
+    events = [Interrupt(7), runbook, Recover(rolls_back=True), Wait(6), Recover()]
     timeline = play(Scenario(Site(), events))
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story

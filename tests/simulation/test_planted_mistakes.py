@@ -8,6 +8,7 @@ from console.change.actions.balancers import handover
 from console.change.engine.client_proof import ClientProof, ClientResult
 from console.change.engine.service_guard import ServiceGuard
 from console.change.engine.step_runner import StepRunner
+from console.change.operations.pools.persist_option import TEMPORARY
 from console.cluster.snapshot import FaultTolerance
 from console.values.outcome import Outcome
 from tests.simulation.play import play
@@ -68,7 +69,7 @@ def test_a_site_can_have_only_separate_machines(monkeypatch: pytest.MonkeyPatch)
 @pytest.mark.parametrize("by_colleague", [False, True])
 def test_a_load_balancer_that_forgets_a_hold_is_found(monkeypatch: pytest.MonkeyPatch, by_colleague: bool) -> None:
     monkeypatch.setattr(handover, "plan_pool_restore", lambda _, name: handover.RestorePools(name, "", ()))
-    events = [Act("maint", "app1", by_colleague=by_colleague), Act("stop", "lb2"), Act("start", "lb2")]
+    events = [Act("maint", "app1", TEMPORARY, by_colleague=by_colleague), Act("stop", "lb2"), Act("start", "lb2")]
     assert "lb2 uses app1 again" in find_violation(Site(), events)
 
 

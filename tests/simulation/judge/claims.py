@@ -5,9 +5,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 Promise = Literal["SAFE", "done", "rollback", "can lose", "switch it off", "the next step", "no internal error"]
-Caveat = Literal[
-    "election", "untested file", "missing servers", "held backend", "forgotten holds", "unproved start", "left out"
-]
+Caveat = Literal["election", "untested file", "unproved start", "left out"]
 
 
 @dataclass(frozen=True)

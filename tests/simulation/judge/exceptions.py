@@ -22,7 +22,7 @@ STEADY_REQUESTS_PER_S = 1.0
 def find_allowed_loss_s(change: Change, before: World) -> dict[str, float]:
     """The seconds of each service that clients may lose by a SAFE plan."""
     allowed = {"writes": ELECTION_PAUSE_S * change.caveats.count("election")}
-    if _may_lack_servers(change, before) or _restarts_recovered_server(change, before):
+    if _restarts_recovered_server(change, before):
         allowed |= dict.fromkeys(before.backends, inf)
     return allowed
 
@@ -30,14 +30,21 @@ def find_allowed_loss_s(change: Change, before: World) -> dict[str, float]:
 def list_services_left_out(change: Change, before: World, *, is_interrupted: bool) -> set[str]:
     """Those that need not return when the faults end.
 
-    After Ctrl-C, a failed node that the finished steps took out does not return by itself. A load balancer that gets
-    the clients follows the holds, although its peer has missed or lost them, and would serve. In a planned downtime,
-    clients who get in are no gain.
+    After Ctrl-C, a failed node that the finished steps took out does not return by itself. In a planned downtime,
+    clients who get in are no gain. A load balancer that gets the clients follows the holds, although its peer has
+    missed them and would serve; that is never SAFE.
     """
     if is_interrupted:
         return _list_dependent_services(change, before)
-    is_excused = "held backend" in change.caveats or _may_lack_servers(change, before) or _is_site_closed(before)
-    return set(before.backends if is_excused or _restarts_recovered_server(change, before) else ())
+    if _is_site_closed(before) or _restarts_recovered_server(change, before):
+        return set(before.backends)
+    follows_holds = change.grade != "safe" and change.target in before.balancers
+    return set(before.backends) - _list_backends_with_free_server(before) if follows_holds else set()
+
+
+def _list_backends_with_free_server(world: World) -> set[str]:
+    lines = (line for balancer in world.balancers.values() for line in balancer.lines)
+    return {backend for backend, server in lines if server not in world.withdrawn_servers}
 
 
 def _is_site_closed(world: World) -> bool:
@@ -68,9 +75,9 @@ def can_know_versions(world: World) -> bool:
     return world.site.reads_versions or (world.has_planned_downtime and not world.list_used_servers())
 
 
-def may_forget_holds(change: Change, before: World) -> bool:
-    """No console can read the holds now, or the only load balancer gets its clients as soon as it starts."""
-    return not before.can_share_state or (before.site.balancer_count == 1 and "forgotten holds" in change.caveats)
+def may_forget_holds(before: World) -> bool:
+    """No console can read the holds now."""
+    return not before.can_share_state
 
 
 def is_front_unseen(world: World) -> bool:
@@ -87,11 +94,6 @@ def leaves_out_front(change: Change, world: World) -> bool:
 def _list_dependent_services(change: Change, world: World) -> set[str]:
     is_member = change.target in world.replica_set.members or change.target not in world.nodes
     return {*world.backends, "writes"} if is_member else set(world.backends)
-
-
-def _may_lack_servers(change: Change, world: World) -> bool:
-    files = {frozenset(balancer.lines) for balancer in world.balancers.values() if balancer.lines}
-    return "missing servers" in change.caveats and len(files) > 1
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ from tests.simulation.judge.claims import Change
 from tests.simulation.judge.comparison import Comparison, settle
 from tests.simulation.judge.exceptions import STEADY_REQUESTS_PER_S, leaves_out_front, may_forget_holds
 from tests.simulation.world.balancers import Balancer, Entry
+from tests.simulation.world.external_balancer import EXTERNAL_NAME
 from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
 
@@ -46,7 +47,30 @@ def _describe_missed_pool_change(change: Change, node: Node, world: World) -> st
         for entry in (entry for entry in balancer.entries.values() if entry.node is node):
             if not _has_wanted_state(change, entry):
                 return f"{balancer.node.name} has it as {entry.admin}, with the weight {entry.weight}"
+        must_last = change.parameters.get("persist") != "no" and balancer.node.name != EXTERNAL_NAME
+        if must_last and not _has_wanted_lines(change, balancer):
+            return f"the next reload of {balancer.node.name} undoes it"
     return ""
+
+
+def _has_wanted_lines(change: Change, balancer: Balancer) -> bool:
+    lines = [line for (_, name), line in balancer.lines.items() if name == change.target]
+    match change.action:
+        case "drain" | "maint":
+            return all(line.is_disabled for line in lines)
+        case "remove-server":
+            return not lines
+        case "add-server":
+            return bool(lines)
+        case "set-weight":
+            return all(_is_wanted_weight(change, line.weight) for line in lines)
+    return not any(line.is_disabled for line in lines)
+
+
+def _is_wanted_weight(change: Change, weight: int) -> bool:
+    """A negative value asks for the weight of the other servers."""
+    wanted = int(change.parameters["weight"])
+    return weight > 0 if wanted < 0 else weight == wanted
 
 
 def _has_wanted_state(change: Change, entry: Entry) -> bool:
@@ -56,7 +80,7 @@ def _has_wanted_state(change: Change, entry: Entry) -> bool:
         case "maint" | "remove-server":
             return entry.admin == "maint"
         case "set-weight":
-            return entry.weight == int(change.parameters["weight"])
+            return _is_wanted_weight(change, entry.weight)
     return entry.admin == "ready"
 
 
@@ -126,7 +150,7 @@ def describe_side_effect(change: Change, world: World, comparison: Comparison) -
     own = {node.name for node in world.list_nodes_of_service(change.target)}
     own_balancers = own & world.balancers.keys()
     with_plan, without_plan = settle(world), settle(comparison.without_plan)
-    if not may_forget_holds(change, comparison.before):
+    if not may_forget_holds(comparison.before):
         for balancer, server in sorted(set(_list_ignored_holds(with_plan)) - set(_list_ignored_holds(without_plan))):
             return f"{balancer} uses {server} again, which an operator has taken out"
     if change.action in ("restart", "resize", "reload") and comparison.before.nodes[change.target].is_up:

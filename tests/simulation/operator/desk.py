@@ -127,6 +127,11 @@ class Desk:
             timeline.counts["judged the need for a rollback"] += 1
             timeline.report(judge_need(change, world, comparison, gains))
         self._judge_outcome(run, mode, change, comparison)
+        is_in_effect = run.outcome in (Outcome.DONE, Outcome.PARTIAL) and mode is not RunMode.ROLL_BACK
+        if is_in_effect and plan.effect.takes_out_of_service:
+            world.withdrawn_servers.add(plan.target)
+        elif run.outcome is Outcome.DONE:
+            world.withdrawn_servers.discard(plan.target)
         if is_part_of_downtime and plan.action == "maint" and mode is not RunMode.ROLL_BACK:
             world.must_keep_clients_out = world.held_servers.issuperset(world.site.list_nodes("app"))
         if run.outcome is Outcome.DONE:

@@ -9,9 +9,6 @@ from tests.simulation.judge import claims
 CAVEAT_BY_CODE: dict[CaveatCode, claims.Caveat] = {
     CaveatCode.ELECTION: "election",
     CaveatCode.UNTESTED_FILE: "untested file",
-    CaveatCode.MISSING_SERVERS: "missing servers",
-    CaveatCode.HELD_BACKEND: "held backend",
-    CaveatCode.FORGOTTEN_HOLDS: "forgotten holds",
     CaveatCode.UNPROVED_START: "unproved start",
 }
 

@@ -13,7 +13,7 @@ from plugins.memory.balancer import MemoryBalancer
 from plugins.memory.election import VIRTUAL_ADDRESS
 from plugins.memory.nodes import MemoryFailover, MemoryProbe
 from plugins.memory.views import make_line_variants
-from plugins.memory.world import SERVER_OPTIONS, parse_weight
+from plugins.memory.world import DISABLED_MARK, SERVER_OPTIONS, parse_weight
 from tests.live.sites.certificates import Authority
 from tests.plugins.support.site_certificates import offer, split_pem
 from tests.simulation.ports import link
@@ -126,9 +126,11 @@ class Balancer(SimulatedPort, MemoryBalancer):
 
     async def look(self) -> api.BalancerView:
         health, problem = await link.connect(self.node)
-        if problem:
-            return api.BalancerView(balancer=self.name, health=health, reason=problem)
         backends = self.truth.backends
+        if problem:
+            can_read_file = health is api.Health.DOWN and self.node.machine.is_on
+            pools = tuple(map(self._present_backend, backends if can_read_file else ()))
+            return api.BalancerView(balancer=self.name, health=health, reason=problem, pools=pools)
         counters = self._balancer.counters_by_backend
         routes = tuple(api.BalancerRoute(name=name, **_present(counters.get(name, Counters()))) for name in backends)
         return api.BalancerView(
@@ -187,7 +189,7 @@ class Balancer(SimulatedPort, MemoryBalancer):
                 if change.after is None:
                     self._balancer.lines.pop(key, None)
                 else:
-                    self._balancer.lines[key] = Line(parse_weight(change.after), change.after.endswith(" disabled"))
+                    self._balancer.lines[key] = Line(parse_weight(change.after), " disabled" in change.after)
 
     @property
     def _balancer(self) -> balancers.Balancer:
@@ -204,7 +206,7 @@ class Balancer(SimulatedPort, MemoryBalancer):
             name=backend,
             options=SERVER_OPTIONS,
             line=LINE_TEMPLATE,
-            refuses_lines="",
+            refuses_lines="syntax error in line 7" if self.node.process.has_broken_file else "",
             written=tuple(self._present_line(server, line) for server, line in lines.items()),
             missing=tuple(server for server in lines if (backend, server) not in self._balancer.entries),
         )
@@ -212,7 +214,7 @@ class Balancer(SimulatedPort, MemoryBalancer):
     def _present_line(self, server: str, line: Line) -> api.WrittenLine:
         address = f"{self.truth.nodes[server].address}:{SERVER_PORT}"
         text = LINE_TEMPLATE.format(server=server, address=address, weight=line.weight)
-        return make_line_variants(server, f"{text} disabled" if line.is_disabled else text)
+        return make_line_variants(server, f"{text} disabled{DISABLED_MARK}" if line.is_disabled else text)
 
     def _present_entry(self, key: Key, entry: Entry) -> api.PoolMember:
         line = self._balancer.lines.get(key)

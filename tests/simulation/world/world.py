@@ -29,6 +29,8 @@ class World:
         """All servers then fail their requests, but pass their health checks."""
         self.held_servers: set[str] = set()
         """An operator has taken them out of service, and the replica set has stored that."""
+        self.withdrawn_servers: set[str] = set()
+        """An operator has taken them out of service, perhaps not on every load balancer."""
         self.unlisted_nodes: set[str] = set()
         """An operator has removed them from the cluster file."""
         self.database_version = OLD_VERSION
