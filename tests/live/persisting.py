@@ -11,6 +11,8 @@ from contextlib import AsyncExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
+import httpx
+
 from console.change.engine.run import Confirmation, Run
 from console.cluster.snapshot import Health, PoolMember
 from console.config.clusterfile import ClusterFile
@@ -99,7 +101,7 @@ deadline_s = 10.0
 
     async def change(self, action: str, target: str, **given: Any) -> Run:
         await self.session.refresh(target)
-        made = self.session.make_plan(action, target, given)
+        made = await self.session.wait_for_plan(action, target, given)
         run = self.session.start(made, YES)
         await asyncio.wait_for(run.wait(), 60)
         return run
@@ -107,6 +109,13 @@ deadline_s = 10.0
     async def place(self, server: str) -> PoolMember | None:
         found = (await self.session.refresh()).find_app_server(server)
         return found.entries[0] if found and found.entries else None
+
+    async def find_answering_servers(self, cookie: str = "") -> set[str]:
+        """Those from which a client gets a page."""
+        transport = httpx.AsyncHTTPTransport(uds=str(self.folder / "front"))
+        async with httpx.AsyncClient(transport=transport, headers={"Cookie": cookie}) as client:
+            pages = [(await client.get("http://front/")).text for _ in NAMES * 3]
+        return {NAMES[self.addresses.index(page)] for page in pages}
 
     def text(self) -> str:
         return self.config.read_text()

@@ -11,6 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.values.plan import Plan
+from console.change.values.proof import Proof, ProofResult
 from console.cluster.snapshot import Admin, Health, PoolMember, Severity, Snapshot
 from console.contract.behaviour import poll_until
 from console.lab import programs
@@ -92,18 +93,23 @@ class Site(Balancer):
         await self.session.refresh(target)
         return self.session.make_plan(action, target, {"weight": 7} if action == "set-weight" else {})
 
-    async def apply_and_roll_back(self, plan: Plan) -> list[str]:
-        """The messages of the rollback proofs that do not hold."""
+    async def apply_and_roll_back(self, plan: Plan) -> None:
+        """Fails unless the proof of each rollback holds."""
         assert plan.steps
         for step in plan.steps:
             await step.op.apply(self.session.plugins)
-        problems = []
         for step in reversed(plan.steps):
             if step.undo and step.undo_proof:
                 await step.undo.apply(self.session.plugins)
-                result = step.undo_proof.evaluate(await self.session.refresh(), 60.0)
-                problems += [] if result.is_satisfied else [result.message]
-        return problems
+                await self._wait_for_proof(step.undo_proof)
+
+    async def _wait_for_proof(self, proof: Proof) -> None:
+        """As a run does: a read that began before the change does not show it yet."""
+
+        async def evaluate() -> ProofResult:
+            return proof.evaluate(await self.session.refresh(), 60.0)
+
+        await poll_until(evaluate, lambda result: result.is_satisfied, proof.description)
 
 
 @pytest.fixture
@@ -149,7 +155,7 @@ async def test_a_rollback_does_not_force_a_state_that_haproxy_has_set(site: Site
     await site.delete_records("app1")
     before = await site.read_flags()
     for server in ("app1", "app2"):
-        assert await site.apply_and_roll_back(await site.plan(action, server)) == []
+        await site.apply_and_roll_back(await site.plan(action, server))
     assert await site.read_flags() == before
     site.records["app1.shop.test", "A"] = ["127.0.0.1"]
     await site.send("set server checks/second state ready")
@@ -164,7 +170,7 @@ async def test_ready_ends_only_a_state_that_is_inherited_from_the_same_server(si
     assert list_findings(snapshot, "app1") == [("server-drained", Severity.INFO, "ready app1")]
     assert (await site.change("ready", "app2")).outcome is Outcome.REFUSED
     before = await site.read_flags()
-    assert await site.apply_and_roll_back(await site.plan("ready", "app1")) == []
+    await site.apply_and_roll_back(await site.plan("ready", "app1"))
     assert await site.read_flags() == before
     assert (await site.change("ready", "app1")).outcome is Outcome.DONE
 
@@ -181,7 +187,7 @@ async def test_ready_ends_only_a_state_that_is_inherited_from_the_same_server(si
 async def test_a_rollback_restores_the_agent_check(site: Site, command: str, action: str) -> None:
     await site.send(command)
     before = await site.read_flags()
-    assert await site.apply_and_roll_back(await site.plan(action, "app3")) == []
+    await site.apply_and_roll_back(await site.plan(action, "app3"))
     assert await site.read_flags() == before
 
 

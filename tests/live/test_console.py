@@ -83,8 +83,8 @@ def test_a_drain_and_ready_fail_no_request_and_reach_all_balancers(shell: Shell)
     before = shell.failed_requests()
     code, out, _ = shell("run", "drain", "app2", "--reason", "kernel", "--yes", "--json")
     assert code == 0
-    assert [event["kind"] for event in events(out) if event["kind"] != "doing"] == ["proved", "proved", "done"]
-    assert shell.admins("app2") == {"drain"}
+    assert [event["kind"] for event in events(out) if event["kind"] != "doing"] == [*["proved"] * 5, "done"]
+    assert shell.admins("app2") == {"maint"}
     code, out, _ = shell("run", "ready", "app2", "--reason", "kernel done", "--yes", "--json")
     assert code == 0
     assert shell.admins("app2") == {"ready"}
@@ -92,11 +92,10 @@ def test_a_drain_and_ready_fail_no_request_and_reach_all_balancers(shell: Shell)
     assert shell.failed_requests() == before
 
 
-def test_a_plan_warns_about_sticky_sessions(shell: Shell) -> None:
-    code, out, _ = shell("plan", "drain", "app2", "--json")
-    assert code == 0
-    notes = json.loads(out)["notes"]  # HAProxy 2.6 adds servers without a cookie
-    assert any(re.match(r"Sticky sessions in web on lb\d", note) for note in notes), notes
+def test_a_plan_names_sticky_sessions_only_if_it_keeps_them(shell: Shell) -> None:
+    assert json.loads(shell("plan", "drain", "app2", "--json")[1])["notes"] == []
+    [note] = json.loads(shell("plan", "drain", "app2", "--sticky", "keep", "--json")[1])["notes"]
+    assert re.match(r"Clients with a sticky session in web on lb\d", note)
 
 
 def test_the_last_serving_server_cannot_be_drained(shell: Shell) -> None:

@@ -175,6 +175,6 @@ def test_a_drain_in_the_demo_ends_all_requests_and_survives_a_reload(short_dir: 
                 if (info := send_command(lab_dir, "lb1", "show info")) and former_pid not in info:
                     break
             time.sleep(0.1)
-        assert [entry["status"] for entry in read_entries(lab_dir, "lb1")] == ["DRAIN", "DRAIN"]
+        assert [entry["status"] for entry in read_entries(lab_dir, "lb1")] == ["MAINT", "MAINT"]
     finally:
         quit_plain_demo(demo)

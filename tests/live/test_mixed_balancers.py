@@ -90,10 +90,13 @@ async def test_a_maintenance_on_both_balancers_fails_no_request(both: Both) -> N
     assert set(statuses) == {200}
 
 
-async def test_a_refused_drain_names_the_alternative(both: Both) -> None:
+async def test_a_drain_takes_a_server_out_where_there_is_no_drain(both: Both) -> None:
     run = await both.change("drain", "app2")
-    assert run.outcome is Outcome.REFUSED
-    assert "use `maint app2`" in run.events[-1].message
+    assert (run.outcome, run.plan.text_to_type) == (Outcome.DONE, None), run.events[-1].message
+    assert set((await both.states("app2")).values()) == {Admin.MAINT}
+    async with httpx.AsyncClient() as client:
+        pages = {(await client.get(both.nginx.url)).text for _ in NAMES * 3}
+    assert pages == {both.addresses[0], both.addresses[2]}
 
 
 async def test_a_server_joins_and_leaves_both_balancers(both: Both) -> None:

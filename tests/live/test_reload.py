@@ -37,7 +37,7 @@ async def test_no_request_reaches_a_drained_server_during_a_reload(tmp_path: Pat
         session.plugins.services["lb1"] = CommandService(
             settings, Context("lb1", SimpleNamespace(on=lambda _: LocalShell()))
         )
-        await run_action(session, "drain", "app2")
+        await run_action(session, "drain", "app2", persist="no")
         balancer.config.write_text(f"{text}    sever app5\n")
         assert "unknown keyword 'sever'" in (await make_plan(session, "reload", "lb1")).blocking_checks[0].actual
         balancer.config.write_text(text)

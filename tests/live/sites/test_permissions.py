@@ -84,7 +84,7 @@ def test_the_operator_steps_down_and_does_not_change_the_configuration(site: Sit
     code, says = run(site, "step-down", "--confirm", before)
     assert code == 0, says
     assert site.replica_set.settled() != before
-    assert run(site, "drain", "app2", "--yes")[0] == 0
+    assert run(site, "drain", "app2", "--persist=no", "--yes")[0] == 0
     code, says = run(site, "set-priority", "db2", "--priority", "3", "--yes")
     assert code == 3, says
     assert "`watchkeeper config roles --use administrator` prints the missing permissions" in says

@@ -55,6 +55,6 @@ def test_a_step_down_moves_the_primary(site: Site) -> None:
 
 
 def test_a_drain_changes_only_its_target(site: Site) -> None:
-    code, events, messages = site.watchkeeper("run", "drain", "app2", "--reason", "a test", "--yes")
+    code, events, messages = site.watchkeeper("run", "drain", "app2", "--reason", "a test", "--persist=no", "--yes")
     assert code == 0, (messages, events)
     assert site.balancer.states() == {"app/app1": "UP", "app/app2": "DRAIN", "app/app3": "UP"}

@@ -6,6 +6,7 @@ import pytest
 
 from console.polling.source import MAX_CONFIG_AGE_FOR_PLAN_S
 from console.system.waiting import wait_until
+from console.values.outcome import Outcome
 from tests.live.state_file.pair import open_pair
 
 pytestmark = pytest.mark.live
@@ -16,7 +17,6 @@ async def test_a_server_that_was_made_ready_by_hand_stays_in_service() -> None:
         await pair.complete("drain", "app3")
         await pair.set_by_hand("app3", "ready")
         assert (await pair.plan("reload", "lb1")).impact.grade == "degraded"
-        assert "The state file is outdated for app3" in " ".join((await pair.plan("drain", "app1")).notes)
         await pair.complete("drain", "app1")
         await pair.complete("drain", "app2")
         await pair.balancers[0].reload()
@@ -64,13 +64,16 @@ async def test_the_advice_repairs_a_file_of_0_4_0_with_which_haproxy_cannot_star
         assert await balancer.find_answering_servers() == {"app1", "app3"}
 
 
-async def test_plan_and_result_say_that_a_state_is_not_saved() -> None:
+async def test_a_state_that_was_not_saved_is_no_success_and_the_next_plan_writes_the_line() -> None:
     async with open_pair() as pair:
-        pair.balancers[1].state_file.unlink()
-        assert "; not saved on lb2, so a reload can revert it" in await pair.complete("drain", "app2")
-        plan = await pair.plan("drain", "app1")
-        assert "The next reload of lb2 can end this state of app1" in " ".join(plan.notes)
-        assert ["# saved in" in line for line in plan.steps[0].command.splitlines()] == [True, False]
+        second = pair.balancers[1]
+        second.state_file.unlink()
+        run = await pair.attempt("drain", "app2")
+        assert run.outcome is Outcome.PARTIAL
+        assert "not saved on lb2, so a reload can revert it" in run.events[-1].message
+        await pair.complete("drain", "app2")
+        await second.reload()
+        assert await second.find_answering_servers() == {"app1", "app3"}
 
 
 async def test_opening_a_plan_reads_an_edited_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -80,5 +83,4 @@ async def test_opening_a_plan_reads_an_edited_configuration(monkeypatch: pytest.
         await asyncio.sleep(MAX_CONFIG_AGE_FOR_PLAN_S)
         config = pair.balancers[0].config
         config.write_text(config.read_text().replace("load-server-state-from-file global", ""))
-        note = "The next reload of lb1 makes app2 ready again."
-        assert await wait_until(lambda: note in pair.session.make_plan("drain", "app2").notes, 30)
+        assert await wait_until(lambda: pair.session.make_plan("drain", "app2").steps[-1].op.writes_only_files, 30)

@@ -90,7 +90,7 @@ async def test_reload_and_resize_keep_a_drain(site: Site) -> None:
     configure(site, "")
     await site.prepare(read_only.replace('plugin = "haproxy"', 'plugin = "haproxy"\nsudo = true\ndeadline_s = 10'))
     site.bob.write(CLUSTER_FILE, read_only)
-    await site.alice.run_action("drain", "app2")
+    await site.alice.run_action("drain", "app2", "--persist", "no")
     text = site.lab.run("lb1", "cat", HAPROXY_CONFIG)
     site.lab.write("lb1", HAPROXY_CONFIG, f"{text}    sever app3\n")
     assert "unknown keyword 'sever'" in (await site.alice.call("plan", "reload", "lb1")).text
@@ -112,7 +112,7 @@ async def test_an_action_is_killed_at_each_step_and_resumed(site: Site, action: 
     await site.prepare(
         make_file(site).replace('plugin = "haproxy"', 'plugin = "haproxy"\nsudo = true\ndeadline_s = 10')
     )
-    await site.alice.run_action("maint", "app2")
+    await site.alice.run_action("maint", "app2", "--persist", "no")
     plan = await site.alice.read_json("plan", action, "lb1")
     with arrivals:
         await kill_at_each_step(site, len(plan["steps"]), action, "lb1")

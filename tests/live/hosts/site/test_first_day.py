@@ -51,7 +51,7 @@ async def run_main_actions(site: Site, operator: Operator) -> str:
     with site.make_clients() as clients:
         await run("drain", "app2")
         for balancer in ("lb1", "lb2"):
-            assert re.search("^passwork,app2,.*,DRAIN,", site.lab.run(balancer, "python3", "-c", STAT_SCRIPT), re.M)
+            assert re.search("^passwork,app2,.*,MAINT,", site.lab.run(balancer, "python3", "-c", STAT_SCRIPT), re.M)
         await run("ready", "app2")
         # As the plan advises: with its priority, the member would call an election during the next actions.
         await run("step-down", primary := site.database.find_primary(), "--keep-away", "yes")

@@ -32,8 +32,8 @@ async def test_every_host_is_reached_through_the_jump_host(mixed_site: Site) -> 
 async def take_out_and_return(site: Site, action: str) -> None:
     require_jump_host(site)
     with expect_unharmed_clients(site):
-        for state in (action, "ready"):
-            await site.alice.run_action(state, "app1")
+        for name, state in ((action, "maint"), ("ready", "ready")):  # without a state file, a drain ends in maint
+            await site.alice.run_action(name, "app1")
             assert await read_places(site, "app1", "admin") == {"lb1": state, "lb2": state}
 
 

@@ -6,6 +6,7 @@ from asyncio.subprocess import PIPE
 
 import pytest
 
+from console.change.operations.pools.persist_option import LASTING_CHECK_NAME
 from tests.live.hosts.layout import HAPROXY_CONFIG
 from tests.live.hosts.site.arrivals import Arrivals
 from tests.live.hosts.site.clusterfile import make_cluster_file
@@ -36,9 +37,9 @@ def read_term(site: Site) -> int:
 
 async def test_a_drain_lasts_without_a_console(site: Site) -> None:
     await site.prepare(make_cluster_file(site.layout, spare=False), use="operator")
-    assert "makes app2 ready again" in " ".join((await site.alice.read_json("plan", "drain", "app2"))["notes"])
+    assert LASTING_CHECK_NAME in (await site.alice.succeed("plan", "drain", "app2")).text
     await site.set_up_lasting_drains()
-    assert "reload" not in " ".join((await site.alice.read_json("plan", "drain", "app2"))["notes"])
+    assert LASTING_CHECK_NAME not in (await site.alice.succeed("plan", "drain", "app2")).text
     await site.alice.run_action("drain", "app2")
     with Arrivals(site) as arrivals:
         for verb in [*["reload"] * 10, "restart"]:
@@ -53,11 +54,11 @@ async def test_a_drain_lasts_without_a_console(site: Site) -> None:
     wait_until("app2 serves", lambda: site.read_server_name() == "app2")
 
 
-async def test_persist_works_with_the_printed_rules_on_a_slow_network(site: Site) -> None:
+async def test_a_maintenance_lasts_with_the_printed_rules_on_a_slow_network(site: Site) -> None:
     text = make_cluster_file(site.layout, spare=False)
     await site.prepare(text.replace('plugin = "haproxy"', 'plugin = "haproxy"\nsudo = true'))
     with site.delay_packets():
-        print((await site.alice.run_action("maint", "app2", "--persist")).text)  # noqa: T201
+        print((await site.alice.run_action("maint", "app2")).text)  # noqa: T201
     for name in BALANCERS:
         assert re.search(r"server app2 .* disabled", site.lab.run(name, "cat", HAPROXY_CONFIG))
 

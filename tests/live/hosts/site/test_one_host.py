@@ -43,13 +43,11 @@ def find_line(start: str) -> str:
     return next(line for line in GUIDE if line.startswith(f"watchkeeper {start}"))
 
 
-def run_main_actions(site: Site, alice: Operator, variant: str) -> int:
-    """Returns the number of requests. This nginx is too old to drain, so the tutorial advises `maint`."""
+def run_main_actions(site: Site, alice: Operator) -> int:
+    """Returns the number of requests."""
 
     def run(action: str) -> None:
-        line = find_line(f"run {action}")
-        line = line.replace("run drain", "run maint") if variant == "nginx" else line
-        type_line(alice, line, PASSWORDS)
+        type_line(alice, find_line(f"run {action}"), PASSWORDS)
 
     with site.make_clients() as clients:
         run("drain")
@@ -94,4 +92,4 @@ def test_one_command_and_four_answers_lead_to_the_dashboard(
     type_line(alice, "watchkeeper config test", PASSWORDS)
     if variant != "containers":
         assert "to do" not in dialogue
-        record_property("requests", run_main_actions(site, alice, variant))
+        record_property("requests", run_main_actions(site, alice))

@@ -106,7 +106,7 @@ async def test_from_the_archive_to_the_main_actions(
         figures = [run_action(alice, clients, "drain")]
         assert {site.read_server_name() for _ in range(10)} == {"app1"}
         with CommandLine(bob, "watchkeeper") as console:
-            console.wait_for("app2 .* drain +drain")
+            console.wait_for("app2 .* maint +maint")
         figures.append(run_action(alice, clients, "ready"))
         assert {site.read_server_name() for _ in range(20)} == {"app1", "app2"}
         figures.append(run_action(bob, clients, "step-down"))
