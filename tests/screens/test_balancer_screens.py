@@ -15,7 +15,7 @@ from console.cluster.snapshot.inspection import Inspection, InspectionRequest, I
 from console.ports.plugins import Context
 from plugins.keepalived import Keepalived
 from plugins.memory.election import VIRTUAL_ADDRESS, VrrpElection
-from tests.cluster.pictures import AT, calm, with_balancer
+from tests.cluster.pictures import AT, BACKENDS, calm, with_backend, with_balancer
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver
 from tests.tui.fakes import StillSession, console_on
@@ -75,4 +75,7 @@ async def test_the_plan_is_as_approved(name: str, as_approved: Gallery, tmp_path
         pilot.app.navigator.open_plan(name.split("-")[1], "lb1", {})
 
     snapshot = calm() if name.endswith("holder") else simulate_server_in_maint(calm(), "app2")
+    if name == "plan-reload-balancer":  # only then must the address move
+        for backend in BACKENDS:
+            snapshot = with_backend(snapshot, "lb1", backend, refuses_lines="this user has no write permission")
     await as_approved(console_on(make_session(snapshot), tmp_path), name, before)

@@ -200,7 +200,15 @@ ASKED: Told = (
     "3 sessions left on app2 after 60 s: wait, extend, end-sessions, undo?",
     ("wait", "extend", "end-sessions", "undo"),
 )
-GONE: Told = (EventKind.STEP_VERIFIED, 2, "no session left on lb1 and lb2", ())
+FINISHED: tuple[Told, ...] = (
+    (EventKind.STEP_VERIFIED, 2, "no session left on lb1 and lb2", ()),
+    (EventKind.STEP_STARTED, 3, "put app2 into maintenance on every load balancer", ()),
+    (EventKind.STEP_VERIFIED, 3, "app2 is in maintenance on lb1 and lb2", ()),
+    (EventKind.STEP_STARTED, 4, "wait until app2 has no requests in flight", ()),
+    (EventKind.STEP_VERIFIED, 4, "no session left on lb1 and lb2", ()),
+    (EventKind.STEP_STARTED, 5, "disable app2 in the configuration", ()),
+    (EventKind.STEP_VERIFIED, 5, "the configuration of lb1 and lb2 has the new line for app2", ()),
+)
 FAILED = "3 sessions left on app2. Rolled back; no changes remain"
 LOST = "lb1 was asked and its answer is lost; look at app2 before anything else"
 UNDONE: tuple[Told, ...] = (
@@ -273,7 +281,7 @@ SCREENS: dict[str, State] = {
     "headroom-empty": (empty(), keys("h")),
     "progress": (calm(), progress(*DRAINED)),
     "progress-question": (calm(), progress(*DRAINED, ASKED)),
-    "progress-done": (calm(), progress(*DRAINED, GONE, end=(Outcome.DONE, "Drain app2: done"))),
+    "progress-done": (calm(), progress(*DRAINED, *FINISHED, end=(Outcome.DONE, "Drain app2: done"))),
     "progress-undone": (calm(), progress(*DRAINED, ASKED, *UNDONE, end=(Outcome.FAILED, FAILED))),
     "progress-result-unknown": (calm(), progress(*DRAINED[:1], end=(Outcome.UNKNOWN, LOST))),
     "journal": (calm(), read_journal),
