@@ -42,6 +42,7 @@ async def set_up(site: Site, operator: Operator) -> None:
 async def run_main_actions(site: Site, operator: Operator) -> str:
     """Each result is read from the servers themselves. Returns the durations and the number of requests."""
     figures = []
+    await site.grant(operator, "--use", "administrator", "--host", "db4", "--role", "member")
 
     async def run(action: str, *arguments: str) -> None:
         started_s = time.monotonic()
@@ -53,8 +54,7 @@ async def run_main_actions(site: Site, operator: Operator) -> str:
         for balancer in ("lb1", "lb2"):
             assert re.search("^passwork,app2,.*,MAINT,", site.lab.run(balancer, "python3", "-c", STAT_SCRIPT), re.M)
         await run("ready", "app2")
-        # As the plan advises: with its priority, the member would call an election during the next actions.
-        await run("step-down", primary := site.database.find_primary(), "--keep-away", "yes")
+        await run("step-down", primary := site.database.find_primary())
         assert site.database.find_primary() != primary
         await run("add-secondary", "db4")
         assert site.database.read_states()["db4"] == "SECONDARY"

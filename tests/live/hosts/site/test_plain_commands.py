@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from console.config.clusterfile import SafetySettings
+from console.config.clusterfile import SafetyTable
 from tests.live.hosts.layout import BALANCERS, HAPROXY_CONFIG
 from tests.live.hosts.site import files, web_servers
 from tests.live.hosts.site.arrivals import Arrivals
@@ -51,6 +51,7 @@ async def test_the_main_changes_last(sticky_site: Site, record_property: Callabl
     site = sticky_site
     await set_up(site, site.alice)
     await follow_plan(site, "add-server", "app2")  # grants the permissions on the new host
+    await follow_plan(site, "add-secondary", "db4")
     with Arrivals(site, cookie=STICKY_COOKIE) as sticky_clients:
         await asyncio.sleep(2)
     assert sticky_clients.count("app1") == len(sticky_clients.answers) > 0
@@ -59,7 +60,7 @@ async def test_the_main_changes_last(sticky_site: Site, record_property: Callabl
     with site.make_clients() as clients:
         await run(site, "resize", "db3", "--memory", "3GiB")
         await run(site, "step-down", "db1")
-        primary, cooldown_end_s = site.database.find_primary(), time.monotonic() + SafetySettings().block_s
+        primary, cooldown_end_s = site.database.find_primary(), time.monotonic() + SafetyTable().block_s
         await run(site, "add-server", "app2")
         await run(site, "drain", "app1")
         await run(site, "remove-server", "app3")
