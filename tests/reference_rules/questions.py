@@ -171,7 +171,7 @@ TABLE = (
     Question("set-priority", "member", reference.never_primary, {"priority": 0}),
     Question("freeze", "member", reference.freeze),
     Question("unfreeze", "member", reference.freeze),
-    Question("add-secondary", "spare member", reference.add_secondary),
+    Question("add-secondary", "spare member", reference.add_secondary, {"votes": 1}),
     Question("force-reconfigure", "member", reference.force_reconfigure),
     Question("add-server", "spare server", reference.add_server, {"weight": 10}),
     Question("restart", "member", reference.turn_member),

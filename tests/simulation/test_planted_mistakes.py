@@ -75,7 +75,7 @@ def test_a_load_balancer_that_forgets_a_hold_is_found(monkeypatch: pytest.Monkey
 
 def test_a_safe_plan_that_ends_a_downtime_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("console.change.planning.downtime._warn_of_clients", lambda _, plan: plan)
-    events = [Interrupt(17), FollowRunbook("update-with-downtime"), Act("ready", "app1", by_colleague=True)]
+    events = [Interrupt(17), FollowRunbook("update-with-downtime"), Act("ready", "app1")]
     assert "clients reach app1, in a planned downtime" in find_violation(Site(), events)
 
 
