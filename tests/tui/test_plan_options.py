@@ -38,7 +38,7 @@ async def test_a_form_opens_with_the_proposal_unless_a_value_is_given(
 async def test_a_proposal_is_made_as_soon_as_its_data_has_been_read(monkeypatch: pytest.MonkeyPatch) -> None:
     change_deadline_option(
         monkeypatch,
-        propose_value=lambda snapshot, target: 77.0 if snapshot.find_app_server(target).sessions > 900 else None,
+        propose_value=lambda snapshot, target: 77.0 if snapshot.find_app_server(target).sessions > 900 else 60.0,
     )
     session = StillSession(calm())
     async with opened(session) as pilot:

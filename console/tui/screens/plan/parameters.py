@@ -30,6 +30,7 @@ class ParameterFields(Vertical):
         self._action = find_action(action)
         self._target = target
         self._values = dict(values)
+        self._chosen_names = set(values)
         self._settings = self._action.read_current_values(session.snapshot, target, {})
         self._field_names: set[str] = set()
 
@@ -76,7 +77,7 @@ class ParameterFields(Vertical):
     def _add_proposals(self, snapshot: Snapshot) -> None:
         """Fill in the options that have no chosen value. The data for a proposal may arrive after the form opens."""
         for name, value in self._action.propose_values(snapshot, self._target).items():
-            if name in self._values:
+            if name in self._chosen_names or self._values.get(name) == value:
                 continue
             self._values[name] = value
             parameter = next(parameter for parameter in self._action.parameters if parameter.name == name)
@@ -93,6 +94,7 @@ class ParameterFields(Vertical):
         if name not in self._settings and text == parameter.format_value(self._values.get(name, parameter.default)):
             return False  # a new field reports its first text
         self._values[name] = text
+        self._chosen_names.add(name)
         if name in self._settings and not self._settings[name].is_changed_by(parameter, text):
             del self._values[name]
         return True
