@@ -25,6 +25,8 @@ from tests.guard import guard_this_run
 from tests.live import scheduling
 from tests.virtual_time import use_virtual_time
 
+pytest_plugins = ["tests.changed"]
+
 speed.collect_garbage_rarely()
 speed.remember_missing_sniffio()
 hypothesis.settings.register_profile("any-load", deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow])

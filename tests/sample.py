@@ -1,6 +1,6 @@
 """With `THOROUGH=sample`, the thorough tests with many simulated cases run only a fixed part of them.
 
-All cases take half an hour on two slow cores, which `.ci/run` needs for its other parts.
+All cases take half an hour on two slow cores, which CI needs for its other parts.
 The tests that `tests/basic.py` makes thorough always run with all their cases.
 """
 

@@ -16,7 +16,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Without root and without extra programs, as for a new contributor. The job `check` runs the tests that this skips.
+  # Without root and without extra programs, as for a new contributor. The job `all` runs the tests that this skips.
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -35,18 +35,29 @@ jobs:
     container:
       image: buildpack-deps:bookworm
       options: --privileged --init --cgroupns host --shm-size 1g --volume /tmp
-    timeout-minutes: 75
-    strategy:
-      fail-fast: false
-      matrix:
-        parts: [live lint, thorough, safety simulation, working-day, workflow old-sqlite site model kill archive clone]
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 21  # the part `changed` reads the last 20 commits
+      - uses: mamba-org/setup-micromamba@v3
+      - run: chown -R root:root .  # git refuses a checkout of another user
+      - run: .ci/run
+
+  all:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    container:
+      image: buildpack-deps:bookworm
+      options: --privileged --init --cgroupns host --shm-size 1g --volume /tmp
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
-      - run: chown -R root:root .  # git refuses a checkout of another user
-      - run: .ci/run packages programs ${{ matrix.parts }}
+      - run: chown -R root:root .
+      - run: .ci/run all
         env:
-          THOROUGH: all  # no sample is needed, because the parts are divided among five machines
+          THOROUGH: all
 
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

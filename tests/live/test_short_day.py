@@ -1,7 +1,4 @@
-"""A short working day on the lab: one console in a real terminal, whose cluster file changes twice.
-
-`.ci/run` runs it with the oldest and the newest Python, which start tasks in different ways.
-"""
+"""A short working day on the lab: one console in a real terminal, whose cluster file changes twice."""
 
 import re
 import sys

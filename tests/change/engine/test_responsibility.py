@@ -46,11 +46,13 @@ async def test_a_broken_certificate_does_not_remove_a_member_that_has_finished_i
         assert "db4" in site.world.members
 
 
-@pytest.mark.parametrize(("target", "outcome"), [("lb2", Outcome.PARTIAL), ("app2", Outcome.FAILED)])
+@pytest.mark.parametrize(
+    ("target", "outcome"), [("lb2", Outcome.PARTIAL), ("lb1", Outcome.FAILED), ("app2", Outcome.FAILED)]
+)
 async def test_an_outage_does_not_roll_back_the_stop_of_a_standby(
     tmp_path: Path, target: str, outcome: Outcome
 ) -> None:
-    """The server is the control: it has had clients."""
+    """lb1 and the server are the controls: they have had clients."""
     site = Site("shop")
     async with site.open_console(tmp_path) as session:
         run = await start_as_person(session, "stop", target)
