@@ -48,7 +48,7 @@ async def test_it_is_reported_and_not_applied_to_a_running_change(tmp_path: Path
         await until_reported(session, reported=True)
         world("edited").set_sessions("app2", 0)
         assert await asyncio.wait_for(run.wait(), 30) is Outcome.DONE
-        assert world("edited").get_admin_states("app2") == {Admin.DRAIN}
+        assert world("edited").get_admin_states("app2") == {Admin.MAINT}
         assert world("other").command_log == []
         path.write_text(cluster_file("edited"))
         await until_reported(session, reported=False)

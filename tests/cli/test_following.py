@@ -1,7 +1,5 @@
 """Following a change or a runbook: a closed output, and the question at a deadline."""
 
-import json
-import signal
 import sys
 from pathlib import Path
 
@@ -26,18 +24,6 @@ def test_a_closed_pipe_does_not_end_the_run(tmp_path: Path, args: tuple[str, ...
         process.stdout.close()
         errors = process.stderr.read()
     assert (process.returncode, errors) == (0, "")
-    assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["done"]
-
-
-def test_a_runbook_without_a_terminal_keeps_waiting_after_the_deadline_of_a_drain(tmp_path: Path) -> None:
-    end_sessions = f"import signal; signal.signal(signal.SIGUSR1, lambda *_: world({NAME!r}).set_sessions('app2', 0))"
-    console = ConsoleProcess(tmp_path, before=f"{OPEN_SESSIONS}\n{end_sessions}")
-    with console.start(*RUNBOOK, "--param", "deadline=1", "--json") as process:
-        assert process.stdout
-        for line in process.stdout:
-            if "end-sessions" in json.loads(line).get("event", {}).get("says", ""):
-                process.send_signal(signal.SIGUSR1)
-    assert process.returncode == 0
     assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["done"]
 
 

@@ -83,7 +83,7 @@ def test_the_refusal_of_a_fourth_vote_names_the_option(
     tmp_path: Path, options: tuple[str, ...], exit_code: int
 ) -> None:
     (path := tmp_path / "shop.toml").write_text(cluster_file())
-    words = "--cluster", str(path), "run", "add-secondary", "db4", "--reason", "a copy"
+    words = "--cluster", str(path), "run", "add-secondary", "db4", "--votes", "1", "--reason", "a copy"
     code, out, err = watchkeeper(tmp_path, *words, *options)
     assert code == exit_code
-    assert "To avoid the warning: use --votes 0" in (out or err)
+    assert "To avoid the warning: leave out --votes" in (out or err)

@@ -376,13 +376,14 @@ def test_a_problem_at_a_terminal_is_answered_by_word_or_number(tmp_path: Path, t
 
 
 @pytest.mark.thorough
-def test_on_a_shared_machine_a_patch_stops_all_roles_but_a_script_restarts_only_the_named_one(tmp_path: Path) -> None:
+def test_on_a_shared_machine_a_patch_stops_all_roles_but_a_restart_only_the_named_one(tmp_path: Path) -> None:
     path = tmp_path / "machines.toml"
     path.write_text(put_on_machines(cluster_file("machines", failover=True)))
-    command = ("--cluster", str(path), "runbook", "run", "rolling-patch", "--param", "only=db3")
-    code, out, _ = watchkeeper(tmp_path, *command, "--dry-run")
+    command = ("--cluster", str(path), "runbook", "run", "--param", "only=db3")
+    code, out, _ = watchkeeper(tmp_path, *command, "rolling-patch", "--dry-run")
     assert (code, out.splitlines()[0]) == (0, "machine     pw3: app3 (server) and db3 (member)")
     assert "Stop app3" in out
-    code, out, _ = watchkeeper(tmp_path, *command, "--reason", "patch", "--confirm", "machines", "--json")
+    options = ("--reason", "patch", "--confirm", "machines", "--json")
+    code, out, _ = watchkeeper(tmp_path, *command, "rolling-restart", *options)
     titles = [line["plan"]["title"] for line in map(json.loads, out.splitlines()) if line["kind"] == "plan"]
     assert (code, titles) == (0, ["Restart db3"])

@@ -41,7 +41,10 @@ def test_a_runbook_is_listed_reported_and_rolled_back_after_a_confirmation(tmp_p
     command = ("runbook", "resume", run, "--roll-back", "--confirm", CLUSTER)
     code, _, err = call(tmp_path, *command)
     assert (code, "give --take-over" in err, world(CLUSTER).stopped_nodes) == (2, True, {"app1"})
-    assert (call(tmp_path, *command, "--take-over")[0], world(CLUSTER).stopped_nodes) == (0, set())
+    code, out, _ = call(tmp_path, *command, "--take-over")
+    assert (code, world(CLUSTER).stopped_nodes) == (5, {"app1"})  # the start would end the hold of ann
+    assert "`--accept 'start app1'`" in out
+    assert (call(tmp_path, *command, "--accept", "start app1")[0], world(CLUSTER).stopped_nodes) == (0, set())
     code, _, err = call(tmp_path, *command, "--state-dir", str(tmp_path / "ann"))
     assert (code, "has ended it: rolled back" in err) == (3, True)
 

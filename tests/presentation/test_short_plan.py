@@ -56,7 +56,7 @@ async def test_nothing_that_the_decision_needs_is_folded(action: str, example: E
 async def test_people_read_one_word_for_a_grade_and_scripts_its_stored_name(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         for action, target, values, word in (
-            ("add-secondary", "db4", {}, "CAUTION"),
+            ("add-secondary", "db4", {"votes": 1}, "CAUTION"),
             ("resize", "db2", {"disk": "200GiB"}, "CAUTION"),
             ("restart", "db2", {}, "CAUTION"),
         ):

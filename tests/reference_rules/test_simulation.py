@@ -41,7 +41,7 @@ def find_violation(plan: Plan, **changes: Any) -> str:
         ("resize db2 memory=2GiB", (1, 3, 4, 5, 2), "the cache exceeds the memory"),
         ("resize db2 memory=24GiB", (6, 1, 2, 3, 5), "the cache exceeds the memory"),
         ("resize db2 disk=200GiB", (1, 3, 2), "has 128 GiB"),
-        ("add-secondary db4", (1, 3, 2), "it votes before its initial sync"),
+        ("add-secondary db4 votes=1", (1, 3, 2), "it votes before its initial sync"),
         ("step-down db1 to=db3", (2, 1, 3), "instead of db3"),
     ],
 )

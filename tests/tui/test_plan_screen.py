@@ -500,7 +500,7 @@ async def test_a_takeover_shows_the_unfinished_step_and_needs_a_typed_name() -> 
         field.value = session.cluster
         await pilot.press("enter")
         [(_, confirmation)] = started(session)
-        assert confirmation.interactive
+        assert confirmation.typed_text == session.cluster
 
 
 @pytest.mark.thorough

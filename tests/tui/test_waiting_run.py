@@ -46,7 +46,7 @@ async def test_the_waiting_run_of_a_colleague_is_shown(tmp_path: Path) -> None:
         drive(console_on(bob, tmp_path)) as pilot,
     ):
         world.sync_duration_s = inf
-        await start_as_person(ann, "add-secondary", "db4")
+        await start_as_person(ann, "add-secondary", "db4", votes=1)
         try:
             await pilot.see("Add db4 to the replica set: step 2 of 3")
         finally:

@@ -73,7 +73,7 @@ class GivenAnswers(Immutable, kw_only=True):
             return f"this plan is not confirmed. Give --confirm {shlex.quote(plan.cluster)}"
         if plan.impact.grade is SafetyGrade.UNSAFE or plan.overridden_hold_owner:
             option = f"--accept {shlex.quote(task.label)}"
-            return f"this plan {plan.risk_description}. To accept that, resume the run with {option}"
+            return f"this plan {plan.risk_description}. To accept that, resume the run with `{option}`"
         if question.cooldown_warning and not self.skips_cooldown:
             return f"{question.cooldown_warning} Wait, or check the set and resume the run with --again"
         return ""

@@ -4,7 +4,7 @@ from tests.change.action_cases import ActionCase, Example
 from tests.faults.killed_actions import Case, any_of, secondaries
 
 CASE = ActionCase(
-    examples=(Example("db3", reverse="add-secondary db3"),),
+    examples=(Example("db3", reverse="add-secondary db3 --votes 1"),),
     kills=(
         Case(
             "remove-member",

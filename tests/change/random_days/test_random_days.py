@@ -20,6 +20,7 @@ from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
 from console.change.journal.record import identify_writer
 from console.change.operations.members.operations import Reconfigure
+from console.change.sharing.checks import HOLDS_CHECK_NAME
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan, PlanError
@@ -66,8 +67,11 @@ async def summarize(planning: Awaitable[Plan]) -> dict[str, object]:
         plan = await planning
     except PlanError as error:
         return {"error": str(error)}
+    remembered = list(CHECKS_WITH_HISTORY)
+    if any(check.name == HOLDS_CHECK_NAME for check in plan.unread_checks):  # both consoles then need a typed name
+        remembered.append(f"work of other operators on {plan.target}")
     return {
-        **{check.name: check.result for check in plan.checks if check.name not in CHECKS_WITH_HISTORY},
+        **{check.name: check.result for check in plan.checks if check.name not in remembered},
         "commands": [step.command for step in plan.steps],
         "impact": (plan.impact.grade, plan.impact.summary),
         "text to type": plan.text_to_type,

@@ -165,7 +165,7 @@ def test_what_happens_long_after_is_not_blamed_on_the_change() -> None:
         (plan("add-server", "app4"), "remove-server app4"),
         (plan("remove-server"), "add-server app2"),
         (plan("add-secondary", "db4"), "remove-member db4"),
-        (plan("remove-member", "db3"), "add-secondary db3"),
+        (plan("remove-member", "db3"), "add-secondary db3 --votes 1"),
         (plan("set-priority", "db2", {"priority": 5}), "set-priority db2 --priority 1.0"),
         (plan("freeze", "db2"), "unfreeze db2"),
         (plan("step-down", "db1", {"to": "db2"}), "step-down db2 --to db1"),

@@ -37,8 +37,8 @@ def describe_sync_duration(replica_set: ReplicaSet) -> str:
         source = "the Primary, as chaining is off"
     load = "That loads its source, and can slow clients."
     if data_bytes is None:
-        return f"It copies all data from {source}. {load}"
-    copy = f"It copies {format_data_size(data_bytes)} from {source}"
+        return f"The initial sync copies all data from {source}. {load}"
+    copy = f"The initial sync copies {format_data_size(data_bytes)} from {source}"
     longest_s = data_bytes / SLOW_BYTES_PER_S
     if longest_s < 60:
         return f"{copy}. {load}"
