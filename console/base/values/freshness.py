@@ -6,6 +6,8 @@ from console.base.values.reason import Reason, ReasonCode, classify
 
 MAX_OBSERVATION_AGE_S = 5.0
 """An observation older than this does not allow a change."""
+MAX_SPARE_MEMBER_AGE_S = 15.0
+"""The same for a spare member: a read includes logins to other hosts, and everything is read again before a start."""
 
 UNLISTED_REASON = "not in the cluster file"
 NOT_READ_YET_REASON = Reason("not read yet", ReasonCode.NOT_READ)

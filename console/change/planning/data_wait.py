@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.base.system.waiting import wait_until
-from console.base.values.freshness import is_fresh, is_not_read_yet
+from console.base.values.freshness import MAX_SPARE_MEMBER_AGE_S, is_fresh, is_not_read_yet
 from console.base.values.reason import PASSING_CAUSES
 from console.change.actions.sizes.cache import needs_separate_cache_resize
 from console.change.actions.sizes.checks import MAX_SIZE_READING_AGE_S
@@ -101,9 +101,9 @@ def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool
 
 def list_age_limits_passed(snapshot: Snapshot, target: str) -> list[bool]:
     """For each observation whose age a plan for this target checks: whether it is too old."""
-    members = snapshot.replica_set.members
-    tiers = snapshot.app_servers, snapshot.spare_servers, snapshot.balancers, members, snapshot.spare_members
+    tiers = snapshot.app_servers, snapshot.spare_servers, snapshot.balancers, snapshot.replica_set.members
     passed = [part.age_s is not None and not is_fresh(part.age_s) for tier in tiers for part in tier]
+    passed += [spare.age_s is not None and spare.age_s > MAX_SPARE_MEMBER_AGE_S for spare in snapshot.spare_members]
     node = snapshot.find_node(target)
     return [*passed, bool(node and node.size and is_outdated(node.size_reading_age_s, MAX_SIZE_READING_AGE_S))]
 

@@ -9,6 +9,8 @@ from console.cluster.snapshot.questions import ExtraReads
 
 PLANNING_IDLE_AFTER_S = 5.0
 """A plan on screen is reported with each snapshot; this long after the last time, it has been closed."""
+NEW_PLAN_S = 8.0
+"""For this time a plan may wait for its data. After it, the plan only stays open, and its data must stay fresh."""
 IDLE_AFTER_S = 60.0
 """After this time without a change or a key, less is read and drawn."""
 
@@ -21,6 +23,7 @@ class ActivityTracker:
         self._planned_s: dict[tuple[str, ExtraReads], float] = {}
         """When a plan for each node, with these needs, was last made."""
         self._last_plan_s = float("-inf")
+        self._new_plan_s = float("-inf")
         self._last_activity_s = time.monotonic()
         """When the cluster last changed or had a critical finding, or an operator last used the console."""
 
@@ -32,6 +35,12 @@ class ActivityTracker:
     def is_changing_or_planning(self) -> bool:
         """Whether any change is running or being planned."""
         return self.is_change_running or time.monotonic() - self._last_plan_s < PLANNING_IDLE_AFTER_S
+
+    @property
+    def has_only_open_plans(self) -> bool:
+        """Whether plans are on screen, but none is new and no change is running."""
+        is_new = time.monotonic() - self._new_plan_s < NEW_PLAN_S
+        return self.is_changing_or_planning and not self.is_change_running and not is_new
 
     @property
     def is_idle(self) -> bool:
@@ -55,6 +64,8 @@ class ActivityTracker:
         return any(name == node and needed in extras for name, extras in open_plans)
 
     def record_planning(self, node: str, extras: ExtraReads) -> None:
+        if not self.is_planning(node, extras):
+            self._new_plan_s = time.monotonic()
         self._last_plan_s = time.monotonic()
         self._planned_s[node, extras] = self._last_plan_s
 

@@ -8,6 +8,8 @@ from console.cluster.views import BalancerView, MemberView, View
 
 RECENT_CHANGE_WINDOW_S = 15.0
 """For this time after a change, more changes are likely."""
+USED_SHARE_OF_MAX_AGE = 0.7
+"""The rest is for the jitter of an interval, and for a read that is slower than the one before it."""
 
 
 class AdaptiveInterval:
@@ -30,6 +32,14 @@ class AdaptiveInterval:
         return (
             self.min_interval_s if time.monotonic() - self._changed_s < RECENT_CHANGE_WINDOW_S else self.max_interval_s
         )
+
+
+def compute_fresh_interval_s(max_age_s: float, read_duration_s: float) -> float:
+    """The longest pause between two reads with which no observation gets too old; negative if there is none.
+
+    An age counts from the beginning of a read, and grows until the next read has ended.
+    """
+    return USED_SHARE_OF_MAX_AGE * (max_age_s - 2 * read_duration_s)
 
 
 def strip_measurements(view: View) -> object:

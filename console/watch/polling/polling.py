@@ -11,7 +11,8 @@ from typing import Any
 
 from console.base.system.key_priority import KEY_PRIORITY
 from console.base.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure, run_together
-from console.base.values.freshness import is_not_read_yet
+from console.base.system.waiting import wait_until
+from console.base.values.freshness import MAX_OBSERVATION_AGE_S, is_not_read_yet
 from console.base.values.reason import ReasonCode, classify
 from console.cluster.availability.scattered_errors import choose_sample_s
 from console.cluster.availability.visibility import is_only_write_probe_late, list_outdated_nodes
@@ -36,7 +37,7 @@ from console.watch.polling.failover import FailoverSources
 from console.watch.polling.history import HistoryReader
 from console.watch.polling.inspector import Inspector
 from console.watch.polling.kept_inspections import read_question_stamps
-from console.watch.polling.pace import strip_measurements
+from console.watch.polling.pace import compute_fresh_interval_s, strip_measurements
 from console.watch.polling.source import READ_TIMEOUT_S, PolledSource, make_probe_source, make_sources, stagger_reads
 from console.watch.polling.standbys import StandbySource
 from console.watch.polling.starvation import TICK_INTERVAL_S, StallDetector
@@ -62,7 +63,7 @@ CHANGED_NODE_POLL_INTERVAL_S = 1.0
 STOPPED_NODE_POLL_INTERVAL_S = 10.0
 """How often the service of a node is read that an operator has stopped: an upgrade may start it, or rename its unit."""
 MEMBER_POLL_INTERVAL_S = 0.5
-"""How often all members are read while an action runs; while one is planned, half as often."""
+"""How often all members are read while an action runs; for a new plan, half as often."""
 REFRESH_TIMEOUT_S = 8.0
 """The time limit of one complete read; a source that has not answered by then keeps its last state."""
 RATE_SAMPLE_INTERVAL_S = 1.1
@@ -479,10 +480,11 @@ class Poller:
             return CHANGED_NODE_POLL_INTERVAL_S
         if source.node in self._stopped_nodes and source.extra_read is ExtraReads.NONE and not changed:
             return min(pace.min_interval_s, STOPPED_NODE_POLL_INTERVAL_S)
+        attentive_s = source.interval_for_open_plan_s if activity.has_only_open_plans else pace.min_interval_s
+        if source.node and changed:
+            return min(pace.min_interval_s, CHANGED_NODE_POLL_INTERVAL_S)
         if source.node:
-            fast_s = CHANGED_NODE_POLL_INTERVAL_S if changed else pace.min_interval_s
-            is_planned = activity.is_planning(source.node, source.extra_read)
-            return min(pace.min_interval_s, fast_s) if changed or is_planned else pace.interval_s
+            return attentive_s if activity.is_planning(source.node, source.extra_read) else pace.interval_s
         if activity.is_change_running and not source.background and (changed or not source.server):
             return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
         if self._requests_fail and source.phase is not None:  # to time the end of the interruption
@@ -492,8 +494,10 @@ class Poller:
                 else max(MIN_PROBE_INTERVAL_S, pace.min_interval_s / 2)
             )
         uncovered = source.server and not self._checks.is_checked_by_balancer(source.server)
-        if activity.is_changing_or_planning or uncovered or (source in self._probes and not self._has_counters()):
+        if uncovered or (source in self._probes and not self._has_counters()):
             return pace.min_interval_s
+        if activity.is_changing_or_planning:
+            return attentive_s
         return pace.interval_s * (IDLE_INTERVAL_FACTOR if activity.is_idle else 1.0)
 
     def _has_counters(self) -> bool:
@@ -586,6 +590,7 @@ class Poller:
         while True:
             await self._activated.wait()
             while self._activity.is_changing_or_planning or self._requests_fail:  # a queue may be the cause
+                await self._wait_while_members_are_fresh()
                 interval_s = MEMBER_POLL_INTERVAL_S if self._activity.is_change_running else 2 * MEMBER_POLL_INTERVAL_S
                 read_s = self._members_read_s
                 with suppress(TimeoutError):
@@ -594,6 +599,15 @@ class Poller:
                 if self._members_read_s == read_s:  # otherwise a refresh has begun meanwhile
                     await self._read_members(only_states=self._concerns_no_member())
             self._activated.clear()
+
+    async def _wait_while_members_are_fresh(self) -> None:
+        """After a read of the members: a plan that only stays open needs the next one before this one is too old."""
+        since_read_s = time.monotonic() - self._members_read_s
+        await wait_until(
+            lambda: self._requests_fail or not self._activity.has_only_open_plans,
+            compute_fresh_interval_s(MAX_OBSERVATION_AGE_S, since_read_s) - since_read_s,
+            interval_s=MEMBER_POLL_INTERVAL_S,
+        )
 
     async def _resolve_hosts_again(self) -> None:
         if list_hosts_to_resolve(self._store.get_recent_snapshot(time.monotonic(), DNS_INTERVAL_S)):

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from console.base.secrets import describe_error, hide_secrets
 from console.base.system.key_priority import KEY_PRIORITY
+from console.base.values.freshness import MAX_OBSERVATION_AGE_S, MAX_SPARE_MEMBER_AGE_S
 from console.base.values.reason import Reason, describe_timeout
 from console.cluster.availability.meter import MIN_REQUESTS_PER_WINDOW
 from console.cluster.availability.requests import has_too_few_answers
@@ -38,7 +39,7 @@ from console.ports.protocols import FindsOldData, HealthCheck, KeepsLease, Looks
 from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.prober import Prober
 from console.watch.polling.hosts import HostReader
-from console.watch.polling.pace import AdaptiveInterval
+from console.watch.polling.pace import AdaptiveInterval, compute_fresh_interval_s
 from console.watch.polling.starvation import StallDetector
 
 BACKOFF_FACTOR = 2.0
@@ -54,7 +55,7 @@ MAX_CONFIG_AGE_FOR_PLAN_S = 2.0
 OLD_DATA_POLL_INTERVAL_S = 5.0
 MIN_SPARE_POLL_INTERVAL_S = 2.0
 MAX_SPARE_POLL_INTERVAL_S = 30.0
-"""How often a spare member is read: within FRESH_S while a plan may rely on it."""
+"""How often a spare member is read."""
 
 BACKGROUND_READ_DELAY_S = 5.0
 """Without a request: logins to hosts need more CPU time than everything else, and would delay the other tiers."""
@@ -90,6 +91,7 @@ class PolledSource:
         """Instead of a jitter: at which part of each interval it is read."""
         self.last_read_s = float("-inf")
         """When the latest finished read began, by the monotonic clock."""
+        self._read_duration_s = 0.0
         self._read = read
         self._unknown = unknown
         """The view that reports a failed read, without the reason."""
@@ -134,6 +136,15 @@ class PolledSource:
         """The node whose host it reads; empty for other sources."""
         return self._unknown.node if isinstance(self._unknown, HostView) else ""
 
+    @property
+    def interval_for_open_plan_s(self) -> float:
+        """Its usual interval, shortened only so far that no check finds its result too old. A failure may pass."""
+        if not self._has_result:
+            return self.pace.min_interval_s
+        max_age_s = MAX_SPARE_MEMBER_AGE_S if isinstance(self._unknown, SpareView) else MAX_OBSERVATION_AGE_S
+        fresh_s = compute_fresh_interval_s(max_age_s, self._read_duration_s)
+        return max(self.pace.min_interval_s, min(self.pace.interval_s, fresh_s))
+
     def request_read(self) -> None:
         """Read again as soon as the present read, if any, has ended."""
         self._requested = True
@@ -168,6 +179,7 @@ class PolledSource:
                 view = replace(view, reason=_keep_code(reason, hidden))  # it may quote an answer
             await KEY_PRIORITY.give_way()  # before the read counts as finished, because plans wait for that
             self.last_read_s = start_s
+            self._read_duration_s = time.monotonic() - start_s
             had_result = self._has_result
             self._has_result = not _is_failed(view)
             if had_result and not self._has_result:

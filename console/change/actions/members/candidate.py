@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from console.base.values.abridged import Abridged
 from console.base.values.address import get_dns_domain, is_ip, split
-from console.base.values.freshness import describe_last_observation, get_reason
+from console.base.values.freshness import MAX_SPARE_MEMBER_AGE_S, describe_last_observation, get_reason
 from console.base.values.reason import Reason, ReasonCode, classify
 from console.base.values.text import join_names, parse_digits
 from console.change.operations.members.fixes import UNREAD_FIX
@@ -20,8 +20,6 @@ from console.cluster.replication.database_access import group_by_fault
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot, SpareMember
 from console.cluster.snapshot.questions import NewMemberQuestion
 
-MAX_CANDIDATE_STATE_AGE_S = 15.0
-"""The maximum age of its state: a read includes logins to other hosts, and everything is read again before a start."""
 MAX_CLOCK_SKEW_S = 5.0
 MAX_VOTERS = 7
 MAX_MEMBERS = 50
@@ -110,9 +108,9 @@ def _check_active_votes(members: list[Member]) -> Check:
 def _check_health(spare: SpareMember) -> Check:
     check = Check(
         name=f"health of {spare.name}",
-        ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_CANDIDATE_STATE_AGE_S,
+        ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_SPARE_MEMBER_AGE_S,
         actual=describe_last_observation(spare.health, spare.age_s, spare.reason),
-        expected=f"up, seen within {MAX_CANDIDATE_STATE_AGE_S:g} s",
+        expected=f"up, seen within {MAX_SPARE_MEMBER_AGE_S:g} s",
         fix=UNREAD_FIX if spare.health is Health.UP else START_FIX,
     )
     return check.mark_if_unanswered(get_reason(spare), SILENCE_FIX) if spare.health is Health.UNKNOWN else check
