@@ -35,8 +35,6 @@ def main() -> None:
             lab.down(NAME, state_dir)
     for what, figure in size.rows(SIZE_RUNS):
         _row("size", what, figure)
-    for what, figure in measure_open_plans():
-        _row("open plan", what, figure)
     for what, figure in measure_growth():
         _row("growth", what, figure)
     for what, figure in measure_logs():
@@ -56,6 +54,8 @@ def _terminal(cluster_file: str, state_dir: Path) -> None:
         _row("start", what, figure)
     for what, figure in idle({"bare Textual app": BARE, "console": console}):
         _row("idle", what, figure)
+    for what, figure in measure_open_plans(cluster_file):
+        _row("open plan", what, figure)
     for what, figure in (*bytes_of(console), *echoes(console)):
         _row("slow line", what, figure)
 

@@ -1,73 +1,98 @@
-"""What a plan costs while it is open and nobody touches it, beside the dashboard of the same console.
+"""What a plan costs on the lab while it is open and nobody touches it, beside the dashboard.
 
-`python -m tests.bench.open_plan` prints only this. The cluster is that of the plugin `memory`, so all the CPU time is
-the console's own.
+`python -m tests.bench.open_plan [ACTION…]` prints only this, in about a minute and a half. Each screen has a console of
+its own, and all run at the same time, so that a noisy minute hits all of them.
 """
 
 import asyncio
-import statistics
+import os
 import sys
+import tempfile
 import time
-from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-from tests.bench import own_core
-from tests.bench.size import watch
+from console import lab
+from console.base.system.waiting import wait_until
+from tests.bench.own_core import run_console
+from tests.bench.terminal import Terminal
 
+NAME = "bench"
 DASHBOARD = "dashboard"
-PLANS: tuple[tuple[str, str, dict[str, str]], ...] = (
-    ("drain", "app2", {}),
-    ("step-down", "db1", {}),
-    ("add-secondary", "db4", {}),
-    ("resize", "db2", {"memory": "8GiB"}),
-)
-ROUNDS = 3
+PLANS: dict[str, tuple[str, dict[str, str]]] = {
+    "drain": ("app2", {}),
+    "step-down": ("", {}),
+    "add-secondary": ("db4", {}),
+    "resize": ("app2", {"workers": "8"}),
+}
+"""The target and the parameters of each action. Without a target, it is the Primary."""
+START_TIMEOUT_S = 120.0
+WARM_UP_S = 15.0
+"""A new console reads everything more often."""
 SETTLE_S = 10.0
-"""Opening and closing a screen is not measured."""
+"""Opening a screen is not measured."""
 MEASURE_S = 40.0
 
 
-def measure_open_plans() -> Iterator[tuple[str, str]]:
-    """One row for the dashboard and for each plan, with the median of all rounds."""
-    from plugins.memory import cluster_file
-
-    samples = watch(cluster_file(), "tests.bench.open_plan")
-    dashboard = statistics.median(samples[DASHBOARD])
-    for name, percents in samples.items():
-        median = statistics.median(percents)
-        each = ", ".join(f"{percent:.2f}" for percent in percents)
-        yield name, f"{median:.2f} % of a core ({each}), {median / dashboard:.2f} times the dashboard"
+def main(actions: Collection[str]) -> None:
+    with tempfile.TemporaryDirectory(prefix="wk") as folder:
+        status = lab.up(NAME, Path(folder), lambda words: print(words, file=sys.stderr)).to_json()
+        try:
+            for what, figure in measure_open_plans(str(status["cluster_file"]), actions):
+                print(f"{what:<16} {figure}")
+        finally:
+            lab.down(NAME, Path(folder))
 
 
-async def _measure_screens(app: Any) -> dict[str, list[float]]:
-    """In turn, so that a noisy minute hits all of them."""
-    samples = defaultdict(list)
-    await asyncio.sleep(own_core.WARM_UP_S)
-    for _ in range(ROUNDS):
-        samples[DASHBOARD].append(await _measure_cpu_percent(app))
-        for action, target, values in PLANS:
-            app.navigator.open_plan(action, target, values)
-            samples[action].append(await _measure_cpu_percent(app))
-            assert app.screen.query_one("#go").display, f"{action} cannot be started"
-            app.screen.action_back()
-    return samples
+def measure_open_plans(cluster_file: str, actions: Collection[str] = tuple(PLANS)) -> Iterator[tuple[str, str]]:
+    """One row for the dashboard and for each plan. The lab's hosts are this machine, so their commands count too."""
+    screens = [DASHBOARD, *actions]
+    with ThreadPoolExecutor(len(screens)) as at_once:
+        percents = dict(zip(screens, at_once.map(partial(_watch, cluster_file), screens), strict=True))
+    for screen, (own, commands) in percents.items():
+        ratio = (own + commands) / sum(percents[DASHBOARD])
+        yield screen, f"{own:.2f} % of a core and {commands:.2f} % for commands, {ratio:.2f} times the dashboard"
 
 
-async def _measure_cpu_percent(app: Any) -> float:
-    """After one key: a console reads less often when it has had none for a while."""
-    app.feed.record_user_activity()
+def _watch(cluster_file: str, screen: str) -> Any:
+    """The result of `_measure_screen` in a new console."""
+    with tempfile.TemporaryDirectory(prefix="wk") as folder:
+        result = Path(folder, "figures")
+        console = ["--cluster", cluster_file, "--state-dir", folder]
+        terminal = Terminal([sys.executable, "-m", "tests.bench.open_plan", "--screen", screen, str(result), *console])
+        return terminal.wait_for_json(result)
+
+
+async def _measure_screen(screen: str, app: Any) -> tuple[float, float]:
+    """The percent of a core that the console uses, and that its commands use."""
+    assert await wait_until(lambda: app.feed.connected and app.feed.is_recording, START_TIMEOUT_S), "no first read"
+    await asyncio.sleep(WARM_UP_S)
+    app.feed.record_user_activity()  # a console reads less often when it has had no key for a while
+    if screen != DASHBOARD:
+        target, values = PLANS[screen]
+        app.navigator.open_plan(screen, target or app.feed.snapshot.replica_set.primary.name, values)
     await asyncio.sleep(SETTLE_S)
-    began_s = own_core.CLOCK.monotonic()
-    used_s = time.process_time()
+    began_s = time.monotonic()
+    before = _read_cpu_times_s()
     await asyncio.sleep(MEASURE_S)
-    return 100 * (time.process_time() - used_s) / (own_core.CLOCK.monotonic() - began_s)
+    own, commands = (
+        100 * (now - old) / (time.monotonic() - began_s) for now, old in zip(_read_cpu_times_s(), before, strict=True)
+    )
+    if screen != DASHBOARD:
+        assert app.screen.query_one("#go").display, f"{screen} cannot be started: {app.screen.plan.blocking_checks}"
+    return own, commands
+
+
+def _read_cpu_times_s() -> tuple[float, float]:
+    times = os.times()
+    return time.process_time(), times.children_user + times.children_system
 
 
 if __name__ == "__main__":
-    if sys.argv[1:]:
-        own_core.run(_measure_screens, Path(sys.argv[1]), sys.argv[2:])
+    if sys.argv[1:2] == ["--screen"]:
+        run_console(partial(_measure_screen, sys.argv[2]), Path(sys.argv[3]), sys.argv[4:])
     else:
-        for what, figure in measure_open_plans():
-            print(f"{what:<16} {figure}")
+        main(sys.argv[1:] or PLANS)

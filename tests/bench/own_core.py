@@ -15,6 +15,7 @@ import selectors
 import statistics
 import sys
 import time
+import traceback
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime, timedelta
@@ -156,7 +157,7 @@ def find_p95(values: Sequence[float]) -> float:
 
 
 def run(measure: Callable[[Any], Awaitable[object]], result: Path, arguments: Sequence[str]) -> None:
-    """Run the console with this clock, write what `measure` returns to a file, and end."""
+    """Like `run_console`, with this clock."""
     time.monotonic = CLOCK.monotonic  # before textual and the console take it from there
 
     def loop() -> Loop:
@@ -165,16 +166,25 @@ def run(measure: Callable[[Any], Awaitable[object]], result: Path, arguments: Se
         return selector.loop
 
     asyncio.new_event_loop = asyncio.events.new_event_loop = loop
-    from console.cli import main as console
-    from console.tui.app import Console
     from console.watch.polling import polling as watch
 
     watch.datetime = CLOCK  # type: ignore[attr-defined]
+    run_console(measure, result, arguments)
+
+
+def run_console(measure: Callable[[Any], Awaitable[object]], result: Path, arguments: Sequence[str]) -> None:
+    """Run the console, write what `measure` returns to a file, and end. If it fails, no file is written."""
+    from console.cli import main as console
+    from console.tui.app import Console
+
     ready = Console.on_ready
 
     def on_ready(app: Console) -> None:
         async def write() -> None:
-            result.write_text(json.dumps(await measure(app)))  # noqa: ASYNC240 - the program ends here
+            try:
+                result.write_text(json.dumps(await measure(app)))  # noqa: ASYNC240 - the program ends here
+            except Exception:  # noqa: BLE001 - otherwise the console would stay open for ever
+                os.write(2, traceback.format_exc().encode())
             os._exit(0)
 
         ready(app)

@@ -1,6 +1,5 @@
 """What the console costs on clusters of different sizes."""
 
-import json
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -52,15 +51,7 @@ def watch(cluster: str, module: str, *words: str) -> Any:
         (home / "cluster.toml").write_text(cluster)
         console = ["--cluster", str(home / "cluster.toml"), "--state-dir", str(home / "state")]
         argv = [sys.executable, "-m", module, str(home / "figures"), *words, *console]
-        terminal = Terminal(argv, XDG_CONFIG_HOME=folder)
-        try:
-            while terminal.process.poll() is None:
-                terminal.read(0.5)
-            if not (home / "figures").exists():
-                raise RuntimeError(f"the console ended: {terminal.seen[-800:]!r}")
-            return json.loads((home / "figures").read_text())
-        finally:
-            terminal.close()
+        return Terminal(argv, XDG_CONFIG_HOME=folder).wait_for_json(home / "figures")
 
 
 if __name__ == "__main__":

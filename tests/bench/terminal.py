@@ -1,6 +1,7 @@
 """What a terminal program costs, measured through a pty: time to first paint, idle CPU, bytes a second, exit."""
 
 import fcntl
+import json
 import os
 import pty
 import select
@@ -10,6 +11,8 @@ import subprocess
 import termios
 import time
 from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
 
 import psutil
 
@@ -53,6 +56,17 @@ class Terminal:
         if needle not in self.seen and needle not in self.read(seconds, needle):
             raise TimeoutError(f"{needle!r} did not appear; the last bytes were {self.seen[-400:]!r}")
         return time.perf_counter() - self.began_s
+
+    def wait_for_json(self, result: Path) -> Any:
+        """What the program has written to this file when it has ended."""
+        try:
+            while self.process.poll() is None:
+                self.read(0.5)
+            if not result.exists():
+                raise RuntimeError(f"the console ended: {self.seen[-800:]!r}")
+            return json.loads(result.read_text())
+        finally:
+            self.close()
 
     def idle(self, seconds: float) -> tuple[float, float]:
         """(percent of one core, bytes a second) over that time."""
