@@ -18,6 +18,7 @@ from console.change.planning.registry import ACTIONS, find_action
 from console.change.runbook.cluster_state import capture_state
 from console.change.values.action import Action
 from console.change.values.operation import Operation, Wait
+from console.change.values.plan import PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.protocols import Refused
@@ -195,3 +196,10 @@ def test_an_incomplete_operation_cannot_be_defined() -> None:
     with pytest.raises(TypeError, match="Typo must define causes_election, predict"):
         type("Typo", (Operation,), {**methods, "causes_elections": True})
     gc.collect()  # until then, the rejected class counts as a subclass
+
+
+def test_a_long_duration_is_written_with_all_its_digits() -> None:
+    [delay] = [parameter for parameter in find_action("add-secondary").parameters if parameter.name == "delay"]
+    assert delay.format_value(delay.parse("14d1s")) == "1209601s"
+    with pytest.raises(PlanError, match="expected 0 to 31622400,"):
+        delay.parse("400d")

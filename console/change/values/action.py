@@ -83,7 +83,7 @@ class Parameter(Immutable, kw_only=True):
         if self.choices and parsed not in self.choices:
             raise PlanError(f"expected one of {', '.join(self.choices)}, got '{text}'", parameter=self.name)
         if not isinstance(parsed, str) and not self._is_in_range(parsed):
-            raise PlanError(f"expected {self.minimum:g} to {self.maximum:g}, got {text}", parameter=self.name)
+            raise PlanError(f"expected {self.minimum:.12g} to {self.maximum:.12g}, got {text}", parameter=self.name)
         return parsed
 
     def format_value(self, value: ParameterValue) -> str:
@@ -92,7 +92,7 @@ class Parameter(Immutable, kw_only=True):
             return value
         if self.value_type is ByteSize and value:
             return bytesize.format_exact_bytes(int(value)).replace(" ", "")
-        return f"{value:g}s" if self.value_type is Duration and value else f"{value:.12g}"
+        return f"{value:.12g}s" if self.value_type is Duration and value else f"{value:.12g}"
 
     def format_for_field(self, value: ParameterValue) -> str:
         """Like `format_value`, but a size is written as everywhere else on screen: `8 GiB`."""
