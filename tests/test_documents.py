@@ -35,7 +35,6 @@ OPTIONS_OF_OTHER_PROGRAMS = (
     "--contract-table",
     "--cpu-quota",
     "--replSet",
-    "--rm",
     "--runtime",
     "--stop-timeout",
     "--wiredTigerCacheSizeGB",

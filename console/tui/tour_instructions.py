@@ -84,7 +84,7 @@ def _guide_through_runbook(step: TourStep, screen: Screen[Any]) -> str:
     if not driver.is_active:
         return f"The runbook has ended. {_ask_to_leave(screen)}"
     if driver.question is None:
-        return "The runbook goes on by itself, and asks if a stage is worse than shown."
+        return "The runbook continues by itself. It stops to ask if a plan gets worse."
     return "" if driver.question.kind == "problem" else _guide_through_form(step, screen)
 
 

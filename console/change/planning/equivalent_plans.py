@@ -81,7 +81,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
             case ResizeOplog() if op.size_bytes:
                 yield self._make_plan("resize-oplog", op.member, {"size": op.size_bytes})
             case PlaceFile() | RestoreFile() | TurnUnusedService() if not is_unused(self.observed, op.node):
-                raise PlanError(f"{op.node} may be in use by now, so its host is left as it is")
+                raise PlanError(f"{op.node} may be in use by now, so its files and its service are not changed")
 
     def _make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan:
         return self.planner(self.predicted, action, target, parameters or {})

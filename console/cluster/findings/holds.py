@@ -94,7 +94,7 @@ def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
     info=FindingRank.WAITING + 22,
 )
 def detect_priority_hold(snapshot: Snapshot) -> Iterator[Finding]:
-    """An operator has lowered the priority of a member with `--keep-away`, so that it does not return as Primary."""
+    """A plan has lowered the priority of a member, so that it does not become Primary again by itself."""
     for member in snapshot.replica_set.members:
         if hold := snapshot.find_priority_hold(member.name):
             state = "has a hold" if member.writable else "is kept away"

@@ -92,7 +92,7 @@ def detect_repeated_elections(snapshot: Snapshot) -> Iterator[Finding]:
     is_based_on_timeouts=True,
 )
 def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
-    """The console finds no Primary, but reaches too few voting members to be sure that there is none.
+    """The console cannot tell whether there is a Primary, because it reaches too few voting members.
 
     A warning if one of the members that it reaches reports a Primary.
     """
