@@ -295,21 +295,25 @@ class Session(Monitor):
     async def refresh_for_plan(
         self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None
     ) -> Snapshot:
-        """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
+        """Read everything that a plan of this action needs. Raises PlanError for an unknown action.
+
+        The first read tells which hosts the plan asks. They answer while a new session waits for its rates.
+        """
         declared = find_action(action)
+        extras = declared.extra_reads
         own = declared.list_questions(target, parameters)
-        self.poller.forget_kept_answers()
-        await run_together(self.poller.inspect(*own), self.refresh(target, extras=declared.extra_reads))
-        snapshot = self.snapshot
+        poller = self.poller
+        poller.forget_kept_answers()
+        await run_together(poller.inspect(*own), poller.refresh(nodes=(target,), extras=extras), self.team.refresh())
         try:
-            draft = declared.make_plan(snapshot, target, parameters or {})
+            questions = list_questions(declared.make_plan(self.snapshot, target, parameters or {}))
         except PlanError:  # reported when the plan is made
-            return snapshot
-        further = [question for question in list_questions(draft) if question not in own]
-        if further or own:
-            self.poller.record_planning(target, declared.extra_reads, was_read=True)
-            await self.poller.inspect_and_refresh(*further, nodes=(target,), extras=declared.extra_reads)
-        return self.snapshot
+            questions = []
+        if questions:
+            poller.record_planning(target, extras, was_read=True)
+        further = [question for question in questions if question not in own]
+        await poller.inspect_and_refresh(*further, nodes=(target,), extras=extras, is_refreshed=True)
+        return await self._begin_following()
 
     def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan:
         """What an action would do in the current state, without network access. Raises PlanError."""

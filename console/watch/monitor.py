@@ -229,6 +229,10 @@ class Monitor:
     async def refresh(self, *nodes: str, extras: ExtraReads = ExtraReads.ALL) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
         await run_together(self.poller.refresh_with_rates(nodes, extras=extras), self.team.refresh())
+        return await self._begin_following()
+
+    async def _begin_following(self) -> Snapshot:
+        """The snapshot after a complete read. Events and the recording begin with the first one."""
         snapshot = self.snapshot
         self._changes = self._changes or ChangeTracker(snapshot)
         if self.recorder:

@@ -56,8 +56,8 @@ class StillWatch(Poller):
     async def refresh(self, *, background: bool = True, nodes: Collection[str] = (), extras: object = None) -> Snapshot:
         return self.picture
 
-    async def refresh_with_rates(self, nodes: Collection[str] = (), *, extras: object = None) -> Snapshot:
-        return await self.refresh(nodes=nodes)
+    async def read_rates(self) -> Snapshot:
+        return self.picture
 
     def pause(self) -> nullcontext[None]:
         return nullcontext()

@@ -13,6 +13,7 @@ from console.base.system.waiting import wait_until
 from console.change.engine.run import Run
 from console.change.engine.slowdown_meter import SlowdownMeter
 from console.change.values.client_impact import ClientImpact, compare_readings, read_service
+from console.change.values.events import Event
 from console.cluster.availability.requests import explain_impossible_service
 from console.cluster.snapshot import Snapshot, SuccessState
 from console.watch.polling.polling import Poller
@@ -23,7 +24,10 @@ COUNTER_DELAY_S = 1.0
 WRITE_RECOVERY_DELAY_S = 2.0
 """Writes may return with the end of the last step. After this time, the members have been read again."""
 ELECTION_ERROR_DELAY_S = 2.0
-"""A driver notices a step-down with its next request to the old Primary, so errors follow the proof."""
+"""A driver notices a step-down with its next request to the old Primary, so errors follow its proof.
+
+The later steps run during this time. The result waits for the rest, because "none failed" would be wrong without it.
+"""
 
 
 @contextmanager
@@ -86,21 +90,31 @@ class _ClientMeter:
 
     async def finish(self) -> ClientImpact:
         run = self._run
-        proved_s = time.monotonic() - max(0.0, (datetime.now(UTC) - run.events[-1].at).total_seconds())
+        proved_s = _get_monotonic_time_s(run.events[-1])
         await wait_until(lambda: not self._writes.are_failing(self._poller.snapshot()), WRITE_RECOVERY_DELAY_S)
         impact = await self.read()
         if impact.has_traffic:
             end_s = proved_s
-            if impact.election:  # the successes of busy workers say nothing about the driver of an idle one
-                end_s += ELECTION_ERROR_DELAY_S
-            elif run.since_effect and run.since_effect.has_proved_service(self._poller.snapshot()):
+            if run.since_effect and run.since_effect.has_proved_service(self._poller.snapshot()):
                 end_s = run.since_effect.counted_from_s  # no request has failed since
+            if impact.election:  # the successes of busy workers say nothing about the driver of an idle one
+                end_s = max(end_s, _get_monotonic_time_s(_find_election_proof(run)) + ELECTION_ERROR_DELAY_S)
             await wait_until(
                 lambda: self._poller.counted_until_s >= end_s or run.stopped_by or run.stopped_by_guard,
                 end_s + COUNTER_DELAY_S - time.monotonic(),
             )
             impact = await self.read()
         return replace(impact, write_gap_s=run.find_write_gap_s(proved_s), proof_note=run.client_proof_note)
+
+
+def _find_election_proof(run: Run) -> Event:
+    """The last event of its last step that can cause an election; of the whole run if it has no such step."""
+    steps = {number for number, step in enumerate(run.plan.steps, 1) if step.op.causes_election}
+    return next((event for event in reversed(run.events) if event.step in steps), run.events[-1])
+
+
+def _get_monotonic_time_s(event: Event) -> float:
+    return time.monotonic() - max(0.0, (datetime.now(UTC) - event.at).total_seconds())
 
 
 class _WriteMeter:

@@ -222,7 +222,7 @@ class ClientProof:
                 return ClientResult()
             if _are_all_clients_counted(self._poller.snapshot()):
                 return ClientResult(failure=f"no request arrives any more, after {rate_per_s:.0f} a second before")
-        elif self._guard.has_proved_service() or self._count_answers() > self._answer_count:
+        elif self._guard.has_proved_service(self._poller.snapshot()) or self._count_answers() > self._answer_count:
             return ClientResult()
         return _make_unmeasured_result(f"no probe, {_explain_missing_answers(self._poller.snapshot())}")
 

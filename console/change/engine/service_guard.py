@@ -4,7 +4,8 @@ Invariant: a run does not go on while clients get worse service than before its 
 accepted that harm, or the remaining work restores service. `cluster/availability/regression.py` defines "worse".
 
 1. After each step, the run waits until the counters can show its effect, and then compares. That wait ends as soon
-   as enough requests have succeeded (`cluster/availability/proved_service.py`).
+   as enough requests have succeeded (`cluster/availability/proved_service.py`). A step that only waits or writes files
+   has no effect of its own, so it runs during the wait for the step before it.
 2. While the proof of a step is awaited, worse service fails the step, if it has a rollback and can be the cause
    (responsibility.py). A step that returns a node to service fails only if that node has a fault itself.
 3. An announced interruption, such as an election, is tolerated until service has recovered, and at most for
@@ -94,7 +95,7 @@ class ServiceGuard:
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
         """Call this after each evaluation of a step's proof."""
         if result.is_satisfied and step is not self._proved_step:
-            self._since_proof = RequestWatch()
+            self._since_proof = self._begin_watch()
         self._proved_step = step if result.is_satisfied else None
 
     def have_requests_confirmed(self, step: Step, snapshot: Snapshot) -> bool:
@@ -103,10 +104,15 @@ class ServiceGuard:
             return False
         return self._since_proof.has_proved_service(snapshot) and step.proof.is_confirmed_by_requests(snapshot)
 
-    def has_proved_service(self) -> bool:
-        """Whether enough requests have succeeded since the latest operation."""
+    def has_proved_service(self, snapshot: Snapshot) -> bool:
+        """Whether enough requests have succeeded since the latest operation that clients can notice."""
         watch = self._run.since_effect
-        return watch is not None and watch.has_proved_service(self._poller.snapshot())
+        return watch is not None and watch.has_proved_service(snapshot)
+
+    def _begin_watch(self) -> RequestWatch:
+        """It counts from the next reading, so that is taken at once."""
+        self._poller.request_counter_reads()
+        return RequestWatch()
 
     def record_baseline(self) -> None:
         self._before = self._poller.snapshot()
@@ -186,22 +192,22 @@ class ServiceGuard:
         has_started = self._note_started_server(steps[number - 1])
         if self._returned and (has_started or op.new_admin_state is Admin.READY):
             await self._wait_for_requests(self._returned)
-        if self._must_return_node(number) or self.describe_server_failure():
-            self._run.since_effect = None
-            return ""
         if op.causes_election or op.stopped_service:  # clients notice these at the end of the step
             began_s = time.monotonic()
-            self._run.since_effect = RequestWatch()
-        elif not op.is_wait:
+            self._run.since_effect = self._begin_watch()
+        elif op.affects_clients:
             self._run.since_effect = self._since_proof
-        waits_next = number < len(steps) and steps[number].op.is_wait
+        if self._must_return_node(number) or self.describe_server_failure():
+            return ""
+        continues_in_next_step = number < len(steps) and not steps[number].op.affects_clients
         harm = ""
 
         def is_decided() -> bool:
             nonlocal harm
             snapshot = self._poller.snapshot()
             harm = self._addresses.find_failure(snapshot) or self.find_regression(snapshot)
-            return not self._must_wait(snapshot, began_s) or bool(harm or self._run.stopped_by or waits_next)
+            is_watched = not self._must_wait(snapshot, began_s)
+            return is_watched or bool(harm or self._run.stopped_by or continues_in_next_step)
 
         await wait_until(is_decided, inf)
         return harm
@@ -257,10 +263,10 @@ class ServiceGuard:
     def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
         """Whether it is too early to judge a step (rule 1), or a tolerated interruption still lasts (rule 3).
 
-        A step that only waits has no effect of its own, so the time counts from the operation before it.
+        After a step without an effect on clients, the time counts from the operation before it.
         """
         watch = self._run.since_effect
-        is_proved = watch is not None and watch.has_proved_service(snapshot)
+        is_proved = self.has_proved_service(snapshot)
         delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s and not is_proved else 0.0
         due_s = min(began_s, watch.began_s if watch else inf) + delay_s
         if snapshot.availability.needs_more_readings and not is_outage_confirmed(self._run.plan):

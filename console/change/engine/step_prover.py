@@ -70,7 +70,7 @@ class StepProver:
         if not step.op.is_wait:
             self._guards.service.tolerate_announced_outage(step.op)
             self._guards.clients.note_change()
-        self._cluster.poller.request_proof_reads(self._run.plan.target)
+        await self._cluster.poller.read_for_proof(self._run.plan.target)
         reader = ProofEvaluator(step.proof, self._cluster, began_s, step.timeout_s, self._guards.starts.exits)
         progress = WaitProgress(self._run, number)
         prove = partial(self._prove, number, step, reader, progress)

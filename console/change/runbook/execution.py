@@ -10,7 +10,7 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial, reduce
-from itertools import dropwhile, takewhile
+from itertools import dropwhile, takewhile, zip_longest
 
 from msgspec.structs import replace
 
@@ -243,9 +243,12 @@ class RunbookRun:
             yield event
         try:
             for number, stage in list_stages(self.progress.runbook, self.progress.parameter_values):
-                async for task in self._list_tasks(str(number), stage):
-                    async for event in self._run_stage(task):
-                        yield event
+                tasks = await self._list_tasks(str(number), stage)
+                open_tasks = [task for task in tasks if not self.progress.is_stage_completed(task.key)]
+                for task, following in zip_longest(open_tasks, open_tasks[1:]):
+                    async with self._stage.read_ahead.read_beside(task, following):
+                        async for event in self._run_stage(task):
+                            yield event
         except RecheckRequested:
             async for event in self._run_stages():
                 yield event
@@ -342,17 +345,15 @@ class RunbookRun:
         later = dropwhile(lambda ended: ended != key, self.progress.stage_outcomes)
         return tuple(takewhile(lambda ended: ended == key or ended not in changing, later))
 
-    async def _list_tasks(self, key: str, stage: StageTable) -> AsyncIterator[StageTask]:
+    async def _list_tasks(self, key: str, stage: StageTable) -> list[StageTask]:
         values = self.progress.parameter_values
         if not stage.each:
-            yield StageTask(key=key, stage=stage, values=values)
-            return
+            return [StageTask(key=key, stage=stage, values=values)]
         only, also = stage.fill_target_lists(values)
         if only and key not in self.progress.targets:
             await self._check_available(stage, only)
         targets = await self._context.select_targets(key, stage.each, only, also)
-        for task in expand_tasks(key, stage, values, targets, self.progress.nodes_by_machine):
-            yield task
+        return list(expand_tasks(key, stage, values, targets, self.progress.nodes_by_machine))
 
     async def _check_available(self, stage: StageTable, only: str) -> None:
         """Raises RunStopped if a node that the operator named is missing, so that it is not left out silently."""

@@ -271,6 +271,8 @@ class Answer(Immutable, kw_only=True):
     reason: str = ""
     """Why a stage is skipped, or why the options of a command stop the run."""
     confirmation: Confirmation | None = None
+    is_given_in_advance: bool = False
+    """No time has passed since the question, so what was read for it is still recent."""
 
 
 class Operator(Protocol):

@@ -51,6 +51,7 @@ from console.change.runbook.operator import (
 )
 from console.change.runbook.outside_changes import OutsideChangeWatcher
 from console.change.runbook.progress import encode_reversal, read_change_records
+from console.change.runbook.read_ahead import ReadAhead
 from console.change.runbook.reboots import (
     explain_needless_reboot,
     find_reboot_refusal,
@@ -90,6 +91,7 @@ class StageRunner:
         self.state_accepted = False
         """The operator accepts the present state, once."""
         self.confirmed_dry_run: Sequence[DryRunStage] = ()
+        self.read_ahead = ReadAhead(context.session)
         self._has_typed_consent = False
         self._reported_run_ids: set[str] = set()
         """The failed runs that the operator has seen in this console."""
@@ -165,7 +167,12 @@ class StageRunner:
 
     async def _read_before(self, task: StageTask) -> Snapshot:
         """A check, a plan and an answer each have a full read of their own; `unless` has only this one."""
-        return await (self._context.read_cluster() if task.stage.unless else self._context.read_states())
+        if task.stage.unless:
+            return await self._context.read_cluster()
+        is_condition = bool(task.stage.check or task.stage.wait)
+        if is_condition and self._progress.last_cluster_state and not task.is_first_for_target:
+            return self._session.snapshot  # nothing is compared with it
+        return await self._context.read_states()
 
     async def _inspect(self, task: StageTask, condition: str) -> None:
         questions = list_condition_questions(condition, self._session.snapshot, task.values, task.target)
@@ -202,42 +209,44 @@ class StageRunner:
     async def _compare(self, task: StageTask) -> tuple[Snapshot, tuple[str, ...]]:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted.
 
+        A node is also put back after changes of other nodes. These are returned, and hold back the next other change.
+        """
+        if find_action(task.stage.planned_action).effect.returns_to_service and not self.state_accepted:
+            snapshot = await self._read_before(task)
+            return snapshot, self._list_worse(task, snapshot)
+        snapshot = await wait_until(
+            self._context.read_cluster,
+            RECOVERY_TIMEOUT_S,
+            holds=lambda snapshot: self.state_accepted or not self._list_worse(task, snapshot),
+            interval_s=POLL_INTERVAL_S,
+        )
+        if not self.state_accepted and (worse := self._list_worse(task, snapshot)):
+            raise StageError("the cluster has changed since the previous stage: ", worse)
+        self.state_accepted = False
+        return snapshot, ()
+
+    def _list_worse(self, task: StageTask, snapshot: Snapshot) -> tuple[str, ...]:
+        """What is worse than in the last state of the cluster.
+
         Failing clients alone do not hold back a stage that puts a node back or repairs, because it may be the cure.
         Nor do they hold back a planned downtime, which causes that itself.
-        A node is also put back after changes of other nodes. These are returned, and hold back the next other change.
         """
         progress = self._progress
         action = find_action(task.stage.planned_action)
         may_cure = progress.is_rolling_back or action.effect.returns_to_service or action.repairs_replica_set
         # After a reboot, the stopped roles of a machine start by themselves, each at its own time.
         own_nodes = progress.changed_nodes | (progress.changed_at_by_target.keys() & task.machine_nodes)
+        before = progress.last_cluster_state
+        changes = tuple(list_outside_changes(before, capture_state(snapshot), own_nodes))
+        if changes or may_cure or task.stage.downtime:
+            return changes
+        return tuple(list_service_regressions(before, snapshot))
 
-        def list_worse(snapshot: Snapshot) -> tuple[str, ...]:
-            before = progress.last_cluster_state
-            changes = tuple(list_outside_changes(before, capture_state(snapshot), own_nodes))
-            return (
-                changes
-                if changes or may_cure or task.stage.downtime
-                else tuple(list_service_regressions(before, snapshot))
-            )
-
-        if action.effect.returns_to_service and not self.state_accepted:
-            snapshot = await self._read_before(task)
-            return snapshot, list_worse(snapshot)
-        snapshot = await wait_until(
-            self._context.read_cluster,
-            RECOVERY_TIMEOUT_S,
-            holds=lambda snapshot: self.state_accepted or not list_worse(snapshot),
-            interval_s=POLL_INTERVAL_S,
-        )
-        if not self.state_accepted and (worse := list_worse(snapshot)):
-            raise StageError("the cluster has changed since the previous stage: ", worse)
-        self.state_accepted = False
-        return snapshot, ()
-
-    async def _compare_after_waiting(self, task: StageTask) -> None:
+    async def _compare_after_answer(self, task: StageTask, answer: Answer) -> None:
         """Compare the cluster again, because a confirmation or an approval may have taken hours. Raises StageError."""
-        await self._compare(task)
+        has_waited = task.stage.approval or not answer.is_given_in_advance
+        if has_waited or self._list_worse(task, self._session.snapshot):
+            await self._compare(task)
         if self.cancelled:
             raise StageError("not started")
 
@@ -324,8 +333,7 @@ class StageRunner:
         answer = Answer(choice="again")
         while answer.choice == "again":
             await self._prepare_downtime(task)
-            await self._session.refresh_for_plan(task.stage.planned_action, target, task.parameters)
-            plan, resume_id = await self._make_plan(task, target, undo_id)
+            plan, resume_id = await self._read_and_plan(task, target, undo_id)
             if not resume_id and not (plan.steps or plan.blocking_checks or plan.unreachable_balancers):
                 return  # no change needed
             message = f"resume run {resume_id}" if resume_id and not undo_id else plan.title
@@ -345,7 +353,7 @@ class StageRunner:
             return
         async for event in self._get_approval(task, plan.title):
             yield event
-        await self._compare_after_waiting(task)
+        await self._compare_after_answer(task, answer)
         await self._check_certificate_before_return(plan, undo_id)
         without_lease = task.stage.without_lease or (bool(lease_warning) and answer.confirmation.without_lease)
         if lease_warning and not without_lease:  # the options of a script do not confirm this
@@ -376,7 +384,7 @@ class StageRunner:
         """From the confirmed dry run, or else from the operator. Raises RunStopped or RollbackRequested."""
         if not self.cancelled and is_covered(self.confirmed_dry_run, question):
             confirmation = Confirmation(self._progress.reason, self._session.snapshot.cluster, skip_cooldown=True)
-            return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
+            return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation, is_given_in_advance=True)
         operator = self._context.operator
         if (worsening := explain_worsening(self.confirmed_dry_run, question)) and isinstance(operator, NoticeDisplay):
             operator.show_notice(RunbookEvent(kind="changed", task=question.task, message=worsening))
@@ -516,6 +524,15 @@ class StageRunner:
         if on in SELECTORS:
             return await self._context.select_targets(f"{task.key}/on", on)
         return task.list_action_targets(self._session.snapshot)
+
+    async def _read_and_plan(self, task: StageTask, target: str, undo_id: str) -> tuple[Plan, str]:
+        """Like `_make_plan`, on new data. A check that fails on data that was read ahead may pass by now."""
+        if self.read_ahead.take(task, target):
+            plan, resume_id = await self._make_plan(task, target, undo_id)
+            if all(check.ok for check in plan.checks):
+                return plan, resume_id
+        await self._session.refresh_for_plan(task.stage.planned_action, target, task.parameters)
+        return await self._make_plan(task, target, undo_id)
 
     async def _make_plan(self, task: StageTask, target: str, undo_id: str) -> tuple[Plan, str]:
         """A new plan, or that of an interrupted run and the id of that run. Raises StageError."""

@@ -109,6 +109,10 @@ class Operation:
         """Whether a node gives up its work by it, so that others must take over."""
         return self.moves_primary or bool(self.stopped_service or self.stopped_failover)
 
+    @property
+    def affects_clients(self) -> bool:
+        return not (self.is_wait or self.writes_only_files)
+
     def find_rejoin_problem(self, snapshot: Snapshot) -> str:
         """Why the node in `started_failover` must not get clients now; empty if it may."""
         return ""

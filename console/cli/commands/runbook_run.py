@@ -134,7 +134,7 @@ class TerminalOperator:
         if risk:
             return Answer(choice="stop", reason=risk)
         confirmation = Confirmation(self._reason, required.plan.cluster, skip_cooldown=True)
-        return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation)
+        return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation, is_given_in_advance=True)
 
     async def _ask_for_confirmation(self, required: RequiredConfirmation) -> Answer:
         print_plan_to_confirm(required)

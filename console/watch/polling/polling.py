@@ -11,7 +11,7 @@ from typing import Any
 
 from console.base.system.key_priority import KEY_PRIORITY
 from console.base.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure, run_together
-from console.base.system.waiting import wait_until
+from console.base.system.waiting import POLL_INTERVAL_S, wait_until
 from console.base.values.freshness import MAX_OBSERVATION_AGE_S, is_not_read_yet
 from console.base.values.reason import ReasonCode, classify
 from console.cluster.availability.scattered_errors import choose_sample_s
@@ -92,6 +92,8 @@ class Poller:
         self._stopped_nodes: set[str] = set()
         self.has_been_refreshed = False
         self._first_read_s: float | None = None
+        self._refreshed_s = -math.inf
+        """When the latest refresh began."""
         self._tasks = TaskOwner()
         self._view_stored = asyncio.Event()
         self._state_changed = asyncio.Event()
@@ -300,6 +302,7 @@ class Poller:
             due.append(self._standbys)
         sources = self._sources
         self.has_been_refreshed = True
+        self._refreshed_s = time.monotonic()
         only_states = not background and self._concerns_no_member(nodes)
         snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)], only_states=only_states)
         if sources is not self._sources or nodes != self._store.add_service_peers(nodes):
@@ -322,16 +325,19 @@ class Poller:
         nodes: Collection[str] = (),
         extras: ExtraReads = ExtraReads.ALL,
         other_reads: Iterable[Coroutine[Any, Any, None]] = (),
+        is_refreshed: bool = False,
     ) -> Snapshot:
         """Read inspections and states side by side, with results as recent as if one had followed the other.
 
         The inspections are repeated if they began with outdated states. The states are read again if they have had to
         wait for the rest for longer than a running change waits between two reads of the members.
+
+        With `is_refreshed`, the states have just been read, and only the further readings for rates may be missing.
         """
         assumed = _summarize_states(self.snapshot())
 
         async def read_states() -> float:
-            await self.refresh(background=False, nodes=nodes, extras=extras)
+            await (self.read_rates() if is_refreshed else self.refresh(background=False, nodes=nodes, extras=extras))
             return time.monotonic()
 
         read_s, _ = await run_together(read_states(), run_together(self.inspector.read_all(questions), *other_reads))
@@ -376,13 +382,23 @@ class Poller:
             if source.node == node and source.extra_read is ExtraReads.SIZE and source.last_read_s < 0:
                 source.request_read()
 
-    def request_proof_reads(self, node: str) -> None:
-        """After an operation on this node, read what may show its effect, without waiting for the next interval."""
+    def request_counter_reads(self) -> None:
+        """Read the load balancers now, without waiting for their next interval."""
         for source in self._sources:
-            if source.provides_balancer_counters or self._is_needed_by_change(source):
+            if source.provides_balancer_counters:
                 source.request_read()
+
+    async def read_for_proof(self, node: str) -> None:
+        """After an operation on this node, read what may show its effect. A slow source does not delay the proof."""
+        start_s = time.monotonic()
+        due = [s for s in self._sources if s.provides_balancer_counters or self._is_needed_by_change(s)]
+        for source in due:
+            source.request_read()
         if self.snapshot().find_app_server(node) is None:
             self._members_requested.set()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(POLL_INTERVAL_S):
+                await self._wait_for_reads(start_s, due)
 
     @property
     def counted_until_s(self) -> float:
@@ -390,9 +406,13 @@ class Poller:
         return min(map(self._store.get_counted_until_s, self.plugins.balancers), default=math.inf)
 
     async def refresh_with_rates(self, nodes: Collection[str] = (), *, extras: ExtraReads = ExtraReads.ALL) -> Snapshot:
-        """Read every source; in the first seconds, repeat that until the state of the service is known."""
-        read_s = time.monotonic()
-        snapshot = await self.refresh(nodes=nodes, extras=extras)
+        await self.refresh(nodes=nodes, extras=extras)
+        return await self.read_rates()
+
+    async def read_rates(self) -> Snapshot:
+        """After a refresh in the first seconds: read the counters again until the state of the service is known."""
+        read_s = self._refreshed_s
+        snapshot = self.snapshot()
         self._first_read_s = self._first_read_s or time.monotonic()
         while (
             snapshot.availability.needs_more_readings and time.monotonic() < self._first_read_s + RATE_SAMPLE_TIMEOUT_S

@@ -77,6 +77,14 @@ async def test_a_plan_does_not_wait_for_the_search_for_old_data(tmp_path: Path) 
         assert searches
 
 
+async def test_a_plan_reads_the_states_once_and_then_asks_the_hosts(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        reads = delay_calls(session.poller, "refresh", 0.1)
+        snapshot = await session.refresh_for_plan("stop", "app2")
+        assert len(reads) == 1
+        assert snapshot.get_inspection(STOP_TEST).stop
+
+
 async def test_the_proof_of_a_stop_is_read_at_once(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         await session.refresh_for_plan("stop", "app2")
