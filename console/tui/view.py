@@ -8,7 +8,9 @@ lazy from collections.abc import Sequence
 
 from textual.app import App, ComposeResult
 from textual.content import Content
+from textual.reactive import Reactive
 from textual.screen import Screen, ScreenResultType
+from textual.widget import Widget
 from textual.widgets import Input
 
 from console.base.system.error import OperatorError
@@ -89,6 +91,8 @@ class View(Screen[ScreenResultType]):
     """The group of its commands in `commands.py`."""
     further_key_scopes: ClassVar[tuple[str, ...]] = ()
     """The groups of the screens that it has replaced, whose commands keep their ids."""
+    focused: Reactive[Widget | None] = Reactive(None, repaint=False)
+    """The two widgets draw themselves again. Textual would compose the whole screen with each move of the focus."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         """Bind the keys of its group, then those of all views."""

@@ -1,6 +1,7 @@
 """Reads keys that arrive together, as after a stall of the link, and hands them over one at a time."""
 
 import asyncio
+import gc
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
@@ -10,7 +11,7 @@ from textual.app import App
 from textual.events import CursorPosition, Key, MouseMove
 from textual.message import Message
 
-from console.base.system.key_priority import KEY_PRIORITY
+from console.base.system.key_priority import KEY_PRIORITY, MAX_DELAY_S
 from console.tui.terminal.internals import XTermParser, is_idle
 
 ESCAPE = "\x1b"
@@ -73,17 +74,23 @@ class InputQueue:
         self._messages.put_nowait((message, arrival_s))
 
     async def deliver_forever(self) -> None:
-        while True:
-            message, self.key_arrival_s = await self._messages.get()
-            if isinstance(message, CursorPosition):
-                self.has_position_reports = True
-                if self.report_callbacks:
-                    self.report_callbacks.popleft()()
-            elif isinstance(message, AltKey):
-                for key in self._resolve_alt_key(message):
-                    await self._deliver(key)
-            else:
-                await self._deliver(message)
+        try:
+            while True:
+                await self._deliver_next()
+        finally:
+            gc.enable()  # the event loop may end before the timer that does this
+
+    async def _deliver_next(self) -> None:
+        message, self.key_arrival_s = await self._messages.get()
+        if isinstance(message, CursorPosition):
+            self.has_position_reports = True
+            if self.report_callbacks:
+                self.report_callbacks.popleft()()
+        elif isinstance(message, AltKey):
+            for key in self._resolve_alt_key(message):
+                await self._deliver(key)
+        else:
+            await self._deliver(message)
 
     def _resolve_alt_key(self, key: AltKey) -> tuple[Message, ...]:
         """It is one key only where that key has a meaning, such as Alt+B in a field."""
@@ -94,6 +101,7 @@ class InputQueue:
     async def _deliver(self, message: Message) -> None:
         if isinstance(message, Key):
             KEY_PRIORITY.record_delivery()
+            _postpone_garbage_collection()
         self._app.post_message(message)
         if isinstance(message, MouseMove):
             return
@@ -108,3 +116,10 @@ class InputQueue:
         if not all(map(is_idle, (self._app, *screens))):
             return True
         return bool(screens) and not all(map(is_idle, screens[-1].walk_children()))
+
+
+def _postpone_garbage_collection() -> None:
+    """It takes as long as the answer to a key, whose new objects would often start it. Further keys add no delay."""
+    if gc.isenabled():
+        gc.disable()
+        asyncio.get_running_loop().call_later(MAX_DELAY_S, gc.enable)
