@@ -48,6 +48,8 @@ async def publish(pilot: Driver, session: StillSession, picture: Snapshot) -> No
     ("change", "plan_count"),
     [
         pytest.param(lambda now: with_pools(now, "app1", requests_s=77.0), 0, id="rate"),
+        pytest.param(lambda now: with_pools(now, "app1", sessions=77), 0, id="sessions"),
+        pytest.param(lambda now: with_pools(now, "app1", sessions=None), 1, id="unknown sessions"),
         pytest.param(lambda now: with_balancer(now, "lb1", age_s=MAX_OBSERVATION_AGE_S / 2), 0, id="age"),
         pytest.param(lambda now: with_balancer(now, "lb1", age_s=OLD_S), 1, id="age beyond its limit"),
         pytest.param(lambda now: with_pools(now, "app3", admin=Admin.MAINT), 1, id="state"),

@@ -385,6 +385,8 @@ class Plan(Immutable, kw_only=True):
 
     def is_repeated_by(self, fresh: Plan) -> bool:
         """Whether `fresh` has the same state and the same steps."""
+        if self.state_fingerprint == fresh.state_fingerprint:  # a copy would not have the cached hash
+            return self.hash == fresh.hash
         return self.has_state_of(fresh) and self.hash == replace(fresh, state_fingerprint=self.state_fingerprint).hash
 
     def describe_difference(self, other: Plan) -> str:
