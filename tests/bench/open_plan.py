@@ -26,7 +26,7 @@ PLANS: dict[str, tuple[str, dict[str, str]]] = {
     "drain": ("app2", {}),
     "step-down": ("", {}),
     "add-secondary": ("db4", {}),
-    "resize": ("app2", {"workers": "8"}),
+    "resize": ("app2", {"workers": "7"}),
 }
 """The target and the parameters of each action. Without a target, it is the Primary."""
 START_TIMEOUT_S = 120.0
@@ -39,7 +39,7 @@ MEASURE_S = 40.0
 
 def main(actions: Collection[str]) -> None:
     with tempfile.TemporaryDirectory(prefix="wk") as folder:
-        status = lab.up(NAME, Path(folder), lambda words: print(words, file=sys.stderr)).to_json()
+        status = lab.up(NAME, Path(folder), lambda words: print(words, file=sys.stderr), owned=True).to_json()
         try:
             for what, figure in measure_open_plans(str(status["cluster_file"]), actions):
                 print(f"{what:<16} {figure}")
@@ -51,10 +51,11 @@ def measure_open_plans(cluster_file: str, actions: Collection[str] = tuple(PLANS
     """One row for the dashboard and for each plan. The lab's hosts are this machine, so their commands count too."""
     screens = [DASHBOARD, *actions]
     with ThreadPoolExecutor(len(screens)) as at_once:
-        percents = dict(zip(screens, at_once.map(partial(_watch, cluster_file), screens), strict=True))
-    for screen, (own, commands) in percents.items():
-        ratio = (own + commands) / sum(percents[DASHBOARD])
-        yield screen, f"{own:.2f} % of a core and {commands:.2f} % for commands, {ratio:.2f} times the dashboard"
+        results = dict(zip(screens, at_once.map(partial(_watch, cluster_file), screens), strict=True))
+    for screen, (own, commands, obstacle) in results.items():
+        ratio = (own + commands) / sum(results[DASHBOARD][:2])
+        figure = f"{own:.2f} % of a core and {commands:.2f} % for commands, {ratio:.2f} times the dashboard"
+        yield screen, f"{figure}; CANNOT BE STARTED: {obstacle}" if obstacle else figure
 
 
 def _watch(cluster_file: str, screen: str) -> Any:
@@ -66,8 +67,8 @@ def _watch(cluster_file: str, screen: str) -> Any:
         return terminal.wait_for_json(result)
 
 
-async def _measure_screen(screen: str, app: Any) -> tuple[float, float]:
-    """The percent of a core that the console uses, and that its commands use."""
+async def _measure_screen(screen: str, app: Any) -> tuple[float, float, str]:
+    """The percent of a core that the console uses, that its commands use, and why the plan cannot be started."""
     assert await wait_until(lambda: app.feed.connected and app.feed.is_recording, START_TIMEOUT_S), "no first read"
     await asyncio.sleep(WARM_UP_S)
     app.feed.record_user_activity()  # a console reads less often when it has had no key for a while
@@ -81,9 +82,9 @@ async def _measure_screen(screen: str, app: Any) -> tuple[float, float]:
     own, commands = (
         100 * (now - old) / (time.monotonic() - began_s) for now, old in zip(_read_cpu_times_s(), before, strict=True)
     )
-    if screen != DASHBOARD:
-        assert app.screen.query_one("#go").display, f"{screen} cannot be started: {app.screen.plan.blocking_checks}"
-    return own, commands
+    if screen == DASHBOARD or app.screen.query_one("#go").display:
+        return own, commands, ""
+    return own, commands, app.screen.query_one("#state").get_content(app.size.width).plain.strip()
 
 
 def _read_cpu_times_s() -> tuple[float, float]:
