@@ -1,123 +1,93 @@
-"""Times the four main actions on the lab: a minimal script, another commit and this checkout, in turn. Needs root."""
+"""Does the same jobs with the console and with Ansible, in turn, and counts the failed requests of a client."""
 
 import argparse
-import json
-import os
 import sys
-import tempfile
-import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
-from pathlib import Path
-from statistics import median
 
-from console import lab
-from tests.bench.actions.checkouts import THIS_CHECKOUT, prepare_checkouts, run_python
-from tests.bench.actions.cluster import LAB_NAME, BenchCluster
-from tests.bench.actions.network import enter_own_network, open_distant_network
+from tests.bench.actions.booted_site import open_booted_site
+from tests.bench.actions.checkouts import prepare_checkouts
+from tests.bench.actions.lab_site import open_lab
+from tests.bench.actions.measurement import Measurement, find_median_s, measure, summarize
+from tests.bench.actions.site import BenchSite
+from tests.bench.actions.tools import JOBS, Ansible, Console, Tool
 from tests.guard import guard_this_run
 
-ACTIONS = ("drain", "resize", "step-down", "add-secondary")
-PARTS = ("near", "distant", "console", "distant-console")
-ROUND_TRIP_S = 0.1
-FOLDER = Path(__file__).parent
+MODES = {
+    "lab": "the jobs on the lab (the default)",
+    "broken": "a rolling restart on the lab, from which app1 returns broken",
+    "hosts": "a rolling restart on booted hosts, with round trips of 20 ms",
+}
+LIGHT_REQUESTS_PER_S = 10
+"""More would take CPU time from the tools that are timed."""
+COUNTING_REQUESTS_PER_S = 50
+LATER_REQUESTS = 60
 
 
-class Benchmark:
-    """The measurements from one place in the network; `prefix` runs a command there."""
+def compare_times(site: BenchSite, job: str, tools: Sequence[Tool], rounds: int) -> None:
+    """A tool that fails ends the benchmark: it would look quick."""
+    results = defaultdict(list)
+    for _ in range(rounds):
+        for tool in tools:
+            site.settle()
+            result = measure(site, tool.list_commands(site, JOBS[job]), LIGHT_REQUESTS_PER_S)
+            if result.exit_code:
+                sys.exit(f"{job} failed with {tool.name}, exit code {result.exit_code}:\n{result.output}")
+            print(f"  {job}, {tool.name}: {result.duration_s:.1f} s", *result.failures[:1], file=sys.stderr)
+            results[tool.name].append(result)
+    _print_results(job, results)
+    share = find_median_s(results["this"]) / find_median_s(results[Ansible.name])
+    print(f"{job:<16} this checkout takes {share:.2f} times as long as Ansible", flush=True)
 
-    def __init__(self, cluster: BenchCluster, file: Path, rounds: int, prefix: Sequence[str] = ()) -> None:
-        self._cluster = cluster
-        self._file = file
-        self._rounds = rounds
-        self._prefix = prefix
 
-    def compare_commands(self, action: str, checkouts: Mapping[str, Path]) -> str:
-        """The medians from start to end, and which share of the other checkout's added time this one adds."""
-        times: defaultdict[str, list[float]] = defaultdict(list)
-        for _ in range(self._rounds):
-            for name, checkout in checkouts.items():
-                # Before each of them, because a step-down depends on the sync sources that the last one has left.
-                times["script"].append(self._time_script(action))
-                times[name].append(self._time_command(action, name, checkout))
-        script_s, *others_s, this_s = map(median, times.values())
-        shares = [f"adds {(this_s - script_s) / (other_s - script_s):.0%}" for other_s in others_s]
-        return "   ".join([*(f"{name} {median(values):5.2f} s" for name, values in times.items()), *shares])
-
-    def time_first_operation(self, action: str) -> str:
-        times = []
-        for _ in range(self._rounds):
-            target, *size = self._choose_arguments(action)
-            state_dir = self._cluster.state_dir / "this"
-            output, _ = self._run([FOLDER / "open_console.py", self._file, state_dir, action, target, *size])
-            times.append(float(output))
-            self._cluster.restore(action, target)
-        return f"first operation {median(times):.2f} s after the confirmation"
-
-    def _time_script(self, action: str) -> float:
-        target, *size = self._choose_arguments(action)
-        _, elapsed_s = self._run([FOLDER / "minimal.py", self._file, action, target, *size])
-        self._cluster.restore(action, target)
-        return elapsed_s
-
-    def _time_command(self, action: str, name: str, checkout: Path) -> float:
-        target, *size = self._choose_arguments(action)
-        console = ["-m", "console", f"--cluster={self._file}", f"--state-dir={self._cluster.state_dir / name}"]
-        options = [*(f"--workers={count}" for count in size), "--reason=a benchmark", f"--confirm={target}", "--json"]
-        started_at = datetime.now(UTC)
-        output, elapsed_s = self._run([*console, "run", action, target, *options], checkout)
-        events = [event for event in map(json.loads, output.splitlines()) if event.get("step")]
-        first_s, *_, last_s = ((datetime.fromisoformat(event["at"]) - started_at).total_seconds() for event in events)
-        _report(f"  {action}, {name}: first operation {first_s:.1f} s, last proof {last_s:.1f}, end {elapsed_s:.1f}")
-        self._cluster.restore(action, target)
-        return elapsed_s
-
-    def _choose_arguments(self, action: str) -> list[str]:
-        size = [str(next(self._cluster.worker_counts))] if action == "resize" else []
-        return [self._cluster.find_target(action), *size]
-
-    def _run(self, arguments: Sequence[str | Path], checkout: Path = THIS_CHECKOUT) -> tuple[str, float]:
-        """The output and the seconds of a Python program."""
-        started_s = time.monotonic()
-        output = run_python(arguments, checkout, self._prefix)
-        return output, time.monotonic() - started_s
+def compare_harm(tools: Sequence[Tool], rounds: int) -> None:
+    """The server passes its health check, but fails every request. Each run gets a new lab, and leaves it as it is."""
+    results = defaultdict(list)
+    for _ in range(rounds):
+        for tool in tools:
+            with open_lab() as site:
+                site.settle()
+                site.break_at_next_start("app1")
+                result = measure(site, tool.list_commands(site, JOBS["rolling-restart"]), COUNTING_REQUESTS_PER_S)
+                later = sum(bool(site.send_request("GET", "/read", None)) for _ in range(LATER_REQUESTS))
+                state = f"{site.describe_pools()}; {later} of the next {LATER_REQUESTS} requests fail"
+            ending = f"{len(result.failures)} requests failed; exits with {result.exit_code} and leaves {state}"
+            print(f"{'broken':<16} {tool.name:<10} {ending}", flush=True)
+            if result.exit_code:
+                print(*(f"  {line}" for line in result.output.splitlines()[-4:]), sep="\n", file=sys.stderr)
+            results[tool.name].append(result)
+    _print_results("broken", results)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.bench.actions", description=__doc__)
-    parser.add_argument("--against", metavar="COMMIT", help="a commit, or the folder of another checkout")
-    parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--actions", nargs="+", choices=ACTIONS, default=ACTIONS)
-    parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
+    modes = "; ".join(f"{mode}: {text}" for mode, text in MODES.items())
+    parser.add_argument("mode", nargs="?", choices=MODES, default="lab", help=modes)
+    parser.add_argument("--jobs", nargs="+", choices=JOBS, help="other jobs for the modes lab and hosts")
+    parser.add_argument("--rounds", type=int, default=3, help="default: 3")
+    parser.add_argument("--against", metavar="COMMIT", help="also a commit, or the folder of another checkout")
+    parser.add_argument("--ansible-playbook", metavar="PROGRAM", default="ansible-playbook", help="default: from PATH")
     options = parser.parse_args()
-    enter_own_network()
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
+    if options.jobs and options.mode == "broken":
+        parser.error("the mode broken has only one job; leave out --jobs")
     guard_this_run()
-    state_dir = Path(tempfile.mkdtemp())
+    ansible = Ansible(options.ansible_playbook)
     checkouts = prepare_checkouts(options.against)
-    lab.up(LAB_NAME, state_dir, _report, owned=True)
-    try:
-        _measure(BenchCluster(state_dir), checkouts, options)
-    finally:
-        lab.down(LAB_NAME, state_dir)
+    tools = [*(Console(name, checkout) for name, checkout in checkouts.items()), ansible]
+    if options.mode == "broken":
+        compare_harm(tools, options.rounds)
+        return
+    open_site, jobs = (open_lab, JOBS) if options.mode == "lab" else (open_booted_site, ["rolling-restart"])
+    with open_site() as site:
+        for job in options.jobs or jobs:
+            compare_times(site, job, tools, options.rounds)
 
 
-def _measure(cluster: BenchCluster, checkouts: Mapping[str, Path], options: argparse.Namespace) -> None:
-    with open_distant_network(f"{cluster.layout.network_prefix}.0/24", ROUND_TRIP_S) as prefix:
-        near = Benchmark(cluster, cluster.file, options.rounds)
-        distant = Benchmark(cluster, cluster.write_distant_file(), options.rounds, prefix)
-        for part in options.parts:
-            benchmark = distant if part.startswith("distant") else near
-            for action in options.actions:
-                if part.endswith("console"):
-                    result = benchmark.time_first_operation(action)
-                else:
-                    result = benchmark.compare_commands(action, checkouts)
-                print(f"{part:<15} {action:<14} {result}   (load {os.getloadavg()[0]:.1f})", flush=True)
-
-
-def _report(text: str) -> None:
-    print(text, file=sys.stderr)
+def _print_results(job: str, results: Mapping[str, Sequence[Measurement]]) -> None:
+    for name, measurements in results.items():
+        print(f"{job:<16} {name:<10} {summarize(measurements)}")
 
 
 if __name__ == "__main__":

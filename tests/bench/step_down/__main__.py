@@ -14,7 +14,7 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.actions.checkouts import prepare_checkouts, run_python
-from tests.bench.actions.network import enter_own_network
+from tests.bench.network import enter_own_network
 from tests.bench.step_down.clients import Write, find_longest_pause_s, run_import, write_at_random_times
 from tests.bench.step_down.network import delay_members
 from tests.guard import guard_this_run

@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.bench.actions.network import configure_device, open_device
+from tests.bench.network import configure_device, open_device
 
 DISTANT_ADDRESS = "192.0.2.2"
 CLIENT_DRIVER = b"PyMongo"

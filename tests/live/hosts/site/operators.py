@@ -52,7 +52,7 @@ class Operator:
     def make_command(self, *argv: str) -> list[str]:
         """The command that runs any program as this user, in the home directory; also for a terminal."""
         home, shared = f"/home/{self.name}", self.lab.layout.folder(BASTION) / "shared"
-        folder = self.command_folder or _install_checkout(shared)
+        folder = self.command_folder or install_checkout(shared)
         variables = {"HOME": home, "USER": self.name, "LOGNAME": self.name, "PATH": f"{folder}:/usr/bin"}
         variables |= {"LANG": "C.UTF-8", "TERM": "xterm-256color", **self.environment}
         return [
@@ -117,8 +117,8 @@ class Operator:
 
 
 @cache
-def _install_checkout(shared: Path) -> str:
-    """Copy this checkout to the bastion; returns the folder of the command.
+def install_checkout(shared: Path, checkout: Path = CHECKOUT) -> str:
+    """Copy a checkout to the bastion; returns the folder of the command.
 
     It runs with the Python and the libraries of the archive, because the bastion's own Python is too old.
     """
@@ -127,8 +127,8 @@ def _install_checkout(shared: Path) -> str:
         options = ("--directory", shared, "--strip-components", "1", "--wildcards", "--no-wildcards-match-slash")
         subprocess.run(["tar", "-xzf", find_archive(), *options, "*/python"], check=True)
     for part in ("console", "plugins", "themes"):
-        compileall.compile_dir(CHECKOUT / part, quiet=1)  # there, the result also serves the next run
-        link_folder(CHECKOUT / part, shared / name / part)
+        compileall.compile_dir(checkout / part, quiet=1)  # there, the result also serves the next run
+        link_folder(checkout / part, shared / name / part)
     program = shared / name / "watchkeeper"
     program.write_text(
         f"#!{machine.SHARED}/python/bin/python3\nimport os, sys\n"
