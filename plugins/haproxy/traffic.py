@@ -1,8 +1,8 @@
 """The counters of frontends, backends and servers in `show stat`.
 
 Only HTTP mode has response times, and only as means. Requests that end in the old process after a reload are not
-counted, and the probes of other consoles count as clients. The request of an HTTP/1 client that has given up still
-waits, unless HAProxy has `option abortonclose`, which is the default since HAProxy 3.3.
+counted. The request of an HTTP/1 client that has given up still waits, unless HAProxy has `option abortonclose`, which
+is the default since HAProxy 3.3.
 """
 
 from collections import Counter

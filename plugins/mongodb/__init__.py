@@ -26,6 +26,7 @@ from .maintenance.old_data import OldDataFinder
 from .maintenance.port import MaintenanceMixin
 from .member import MemberWatcher
 from .member_logs import MemberLogs
+from .notes import ConsoleNotes
 from .raw import read_raw_documents
 from .recent_writes import read_written_collections
 from .reconfigure import ReconfigureMixin
@@ -78,6 +79,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
             context, self._watches, self._users.connect_as_monitor, self._uri.port, settings.deadline_s
         )
         self._logs = MemberLogs(context, self._uri.port, self._users.connect_as_monitor)
+        self._notes = ConsoleNotes(self._watches, self._users.connect_as_monitor, settings.deadline_s)
         operator = settings.operator.login if settings.operator else Login()
         self.lease = MongoLease(
             self._find_primary,
@@ -146,6 +148,12 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
 
     async def send_probe_write(self) -> bool:
         return self._prober is not None and await self._prober.send_probe_write()
+
+    async def show_note(self, text: str, duration_s: float) -> None:
+        await self._notes.show(text, duration_s)
+
+    async def list_notes(self) -> list[str]:
+        return await self._notes.read()
 
     def _find_writable(self) -> MemberWatcher | None:
         primaries = (watch for watch in self._watches.values() if watch.primary_term is not None)
@@ -230,7 +238,9 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
 
     async def _close_clients(self) -> None:
         watches = self._watches.values()
-        await api.run_together(self._spares.close(), self._close_lease(), *(watch.close() for watch in watches))
+        await api.run_together(
+            self._spares.close(), self._notes.close(), self._close_lease(), *(watch.close() for watch in watches)
+        )
 
     async def _close_lease(self) -> None:
         try:

@@ -134,6 +134,13 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return get_term(hello) if is_writable(hello) and usable else None
 
     @property
+    def member_id(self) -> int | None:
+        """Its ID in the configuration, while it answers as a member of this replica set."""
+        if self._unreachable or self._status_error or self.is_in_other_replica_set:
+            return None
+        return next((entry.get("_id") for entry in (self._status or {}).get("members", ()) if entry.get("self")), None)
+
+    @property
     def is_in_other_replica_set(self) -> bool:
         """Whether more members have another replica set ID; in a tie, the larger configuration decides."""
         others = (watch for watch in self.all_watches if watch.set_id and watch.set_id != self.set_id)

@@ -31,6 +31,7 @@ STORE_INPUTS = (
     "put",
     "put_replica_set_history",
     "add_own_requests",
+    "set_team_probes",
     "set_console_state",
     "set_services",
     "set_shared_state",

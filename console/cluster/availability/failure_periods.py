@@ -9,6 +9,7 @@ from typing import NamedTuple
 from console.cluster.availability.comparison import FAILURE_THRESHOLDS, MIN_SYMPTOM_COUNT
 from console.cluster.availability.own_requests import INTERVALS_TO_KEEP, OwnRequestTracker, subtract_own_requests
 from console.cluster.availability.scattered_errors import MAX_JUDGED_FAILURES, MAX_PERIOD_S
+from console.cluster.availability.team_probes import TeamProbePredictor
 from console.cluster.snapshot import Health, Probe, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
@@ -138,6 +139,7 @@ class FailurePeriodTracker:
         self._sources: dict[tuple[str, str], _Readings] = {}
         self._probes: dict[str, Probe] = {}
         self.own_requests = OwnRequestTracker()
+        self.team_probes = TeamProbePredictor()
         self._uncounted: set[str] = set()
         """Load balancers that count no failed answers."""
 
@@ -166,9 +168,7 @@ class FailurePeriodTracker:
         self.counted_until_s[balancer] = at_s
         before = self.totals
         self._earlier_totals.append((at_s - counted.window_s, before))
-        clients = (
-            subtract_own_requests(counted, self.own_requests.match(balancer, counted, at_s)) if has_probes else counted
-        )
+        clients = self._subtract_probes(balancer, counted, at_s) if has_probes else counted
         self.totals = (before + clients) - Traffic()  # only the counts
         readings = self._get_readings("counters", balancer)
         bad = counted.failed if counted.served else counted.answered
@@ -191,6 +191,7 @@ class FailurePeriodTracker:
         self._probes[probe.name] = probe
         outcomes = probe.totals - before.totals
         self.own_requests.add_round(probe.balancer, outcomes, at_s)
+        self.team_probes.add_own_round(probe, outcomes)
         if not (probe.failure or probe.is_answered_as_usual):
             return
         readings = self._get_readings("balancer probe" if probe.balancer else "site probe", probe.name)
@@ -222,6 +223,11 @@ class FailurePeriodTracker:
             for key, r in self._sources.items()
             if r.start and now_s - (r.end or r.start)[1] <= RETENTION_S
         )
+
+    def _subtract_probes(self, balancer: str, counted: Traffic, at_s: float) -> Traffic:
+        for target, outcomes in self.team_probes.take_due_requests(at_s - counted.window_s, at_s):
+            self.own_requests.add_round(target, outcomes, at_s)
+        return subtract_own_requests(counted, self.own_requests.match(balancer, counted, at_s))
 
     def _get_readings(self, kind: str, name: str) -> _Readings:
         return self._sources.get((kind, name)) or self._sources.setdefault((kind, name), _Readings())

@@ -1,4 +1,7 @@
-"""Tells the requests of this console's probes from those of clients; the load balancers count both."""
+"""Tells the requests of probes from those of clients; the load balancers count both.
+
+Those of this console are known. Those of other consoles are predicted (team_probes.py), and then treated the same.
+"""
 
 from collections import Counter, defaultdict, deque
 from typing import NamedTuple

@@ -290,10 +290,11 @@ def _judge_counters(
     is_sparse = routes.window_s > 2 * RATE_WINDOW_S and unserved < routes.served
     is_certain = (unserved >= MIN_COMPLETE_FAILURE_COUNT and not is_sparse) or not traffic.served
     is_complete = routes.attempts and _count_served_per_s(traffic, snapshot) <= 0 and is_certain
-    is_complete = is_complete and not _has_working_peer(snapshot)
+    clients = _subtract_probes(traffic, snapshot)
+    are_only_probes_served = not (clients.served or clients.waiting) and clients.failed >= MIN_REQUESTS_PER_WINDOW
+    is_complete = (is_complete or (routes.attempts and are_only_probes_served)) and not _has_working_peer(snapshot)
     result = SuccessState.NO if is_complete else SuccessState.PARTLY
     if all(part.fault is Fault.STALLED for part in harmful):
-        clients = _subtract_probes(traffic, snapshot)
         gave_up = has_too_many_failures(Traffic(failed=clients.abandoned, succeeded=clients.succeeded))
         longest = format_measured_duration(traffic.longest_wait_s)
         evidence = f"{_name_counters(snapshot)} count {pluralize(traffic.waiting, 'waiting request')}"
@@ -304,7 +305,7 @@ def _judge_counters(
     error_rate = sum(count_errors_per_s(balancer) or 0.0 for balancer in balancers)
     ratio = error_rate / (error_rate + success_rate) if error_rate and success_rate else 0.0
     if is_sparse:  # the rates are those of a few requests
-        ratio = _subtract_probes(traffic, snapshot).failure_ratio
+        ratio = clients.failure_ratio
     figure = f"{100 * ratio:.0f} %" if 0 < ratio < 1 and not is_complete else ""
     if figure and success_rate < MIN_CLIENT_REQUESTS_PER_S and _may_count_other_probes(snapshot):
         figure = f"at least {figure}"
@@ -318,7 +319,7 @@ def _judge_counters(
 
 
 def _may_count_other_probes(snapshot: Snapshot) -> bool:
-    """Whether other consoles would add successes: a load balancer cannot tell their probes from clients."""
+    """Whether the successes may be those of monitoring, or of consoles whose probes this one does not know."""
     return any(probe.result is SuccessState.YES for probe in snapshot.probes) and not _is_counted_in_logs(snapshot)
 
 

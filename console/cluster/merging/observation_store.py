@@ -1,6 +1,6 @@
 """Merges the latest observation of each source into one snapshot."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
@@ -14,6 +14,7 @@ from console.cluster.availability.meter import MAX_WINDOW_S
 from console.cluster.availability.requests import assess_requests
 from console.cluster.availability.skipped_servers import SkippedServerTracker
 from console.cluster.availability.steady_answer import AnswerSteadier
+from console.cluster.availability.team_probes import ProbeSchedule
 from console.cluster.availability.visibility import SilenceTracker
 from console.cluster.availability.writes import BacklogTracker, assess_writes
 from console.cluster.fault_tolerance.tolerance import measure_fault_tolerance
@@ -202,6 +203,10 @@ class ObservationStore:
         self._request_failures.own_requests.add_round(balancer, outcomes, at_s)
         if outcomes.failed or outcomes.refused:
             self._probe_failed_s[balancer] = at_s
+
+    def set_team_probes(self, schedules: Sequence[ProbeSchedule], at_s: float) -> None:
+        """Note how often the other consoles probe, as read at this second."""
+        self._request_failures.team_probes.set_schedules(schedules, at_s)
 
     def set_console_state(self, state: ConsoleState) -> None:
         """Note what disturbs this console. Errors counted while it was suspended may be old, so they are ignored."""

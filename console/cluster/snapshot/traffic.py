@@ -51,7 +51,7 @@ class Route(Immutable, kw_only=True):
     fault: Fault | None = None
     saturated: bool = False
     probe_traffic: Uncompared[Traffic | None] = None
-    """Of a backend: the part of `traffic` that this console's probes have caused. The rates are without it."""
+    """Of a backend: the part of `traffic` that the consoles' probes have caused. The rates are without it."""
     slowdown: Slowdown | None = None
     """Of a backend; set by the console. It is no `fault`, because every request is answered."""
     may_be_slow: bool = False

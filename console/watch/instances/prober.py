@@ -23,6 +23,7 @@ from console.base.values.reason import TUNNEL_FAILURES, ReasonCode, classify
 from console.base.values.text import clean
 from console.cluster.availability.comparison import has_too_many_failures
 from console.cluster.availability.probe_slowdown import ProbeSlowdownDetector
+from console.cluster.availability.team_probes import has_only_successes
 from console.cluster.snapshot import Probe, ProbeFailure, SuccessState, Traffic
 from console.cluster.snapshot.traffic import ErrorPage
 from console.ports.protocols import ProbePort, ProbeReply, ProbesOtherAddress
@@ -71,6 +72,15 @@ class Prober:
     @property
     def result(self) -> SuccessState:
         return self._latest.result
+
+    @property
+    def has_only_successes(self) -> bool:
+        return has_only_successes(self._latest)
+
+    @property
+    def latency_s(self) -> float:
+        """Of its latest success; 0 if unknown."""
+        return (self._latest.latency_ms or 0.0) / 1000
 
     async def run_round(
         self,

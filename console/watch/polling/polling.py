@@ -24,6 +24,7 @@ from console.cluster.snapshot import Health, PoolChanges, Severity, Snapshot
 from console.cluster.snapshot.questions import ExtraReads, Question
 from console.cluster.views import BalancerView, HealthView, LeaseView, MemberView, View
 from console.config.clusterfile import WatchTable
+from console.ports.bundled_replica_set import ShowsNotes
 from console.ports.bundled_shell import KeepsAnswers
 from console.ports.capabilities import supports
 from console.ports.protocols import KeepsLease, LooksAtStates, ProbeReply, ReplicaSetPort
@@ -41,6 +42,7 @@ from console.watch.polling.pace import compute_fresh_interval_s, strip_measureme
 from console.watch.polling.source import READ_TIMEOUT_S, PolledSource, make_probe_source, make_sources, stagger_reads
 from console.watch.polling.standbys import StandbySource
 from console.watch.polling.starvation import TICK_INTERVAL_S, StallDetector
+from console.watch.team.probe_notes import ProbeNotes
 
 PUBLISH_INTERVAL_S = 0.05
 """Changes within this time are published together."""
@@ -108,6 +110,7 @@ class Poller:
         self._members_requested = asyncio.Event()
         self._activated = asyncio.Event()
         self._checks = BalancerCheckTracker()
+        self._probe_notes = ProbeNotes(store, self._list_probe_intervals, lambda: self.metrics_interval_s)
         self.inspector = Inspector(lambda: self._readers, self._put, self._read_stamp)
 
     async def __aenter__(self) -> Poller:
@@ -172,6 +175,26 @@ class Poller:
             tasks.keep_running("reading the replica set", self._poll_members)
             if not self._reads_once:
                 tasks.keep_running("reading the history of the replica set", self._set_history.poll_forever)
+        self._start_probe_notes()
+
+    def _start_probe_notes(self) -> None:
+        port = self._replica_set
+        probes = [prober.empty_result.name for prober in self.plugins.probers]
+        if not (probes and supports(port, ShowsNotes)):
+            return
+        notes = self._probe_notes
+        read = notes.read_once if self._reads_once else notes.read_forever
+        self._tasks.keep_running("reading how often other consoles probe", partial(read, port, probes))
+        if not self._reads_once:
+            self._tasks.keep_running("showing how often this console probes", partial(notes.show_forever, port))
+
+    def _list_probe_intervals(self) -> dict[str, float]:
+        """By name, the present seconds between the rounds of each probe that succeeds."""
+        return {
+            prober.empty_result.name: max(MIN_PROBE_INTERVAL_S, self._get_interval_s(source), prober.latency_s)
+            for prober, source in zip(self.plugins.probers, self._probes, strict=True)
+            if prober.has_only_successes
+        }
 
     async def _end_tasks(self) -> None:
         await self.inspector.close()
@@ -417,6 +440,7 @@ class Poller:
         while (
             snapshot.availability.needs_more_readings and time.monotonic() < self._first_read_s + RATE_SAMPLE_TIMEOUT_S
         ):
+            self._probe_notes.request_first_read()
             await asyncio.sleep(read_s + RATE_SAMPLE_INTERVAL_S - time.monotonic())
             read_s = time.monotonic()
             snapshot = await self._read_sample()
