@@ -6,6 +6,8 @@ resume immediately only if enough members already replicate from the new Primary
 
 For some milliseconds the successor is not Primary yet and has no sync source; a member that fetches from it in that
 time drops it as its source. A member that is told to use its current source also pauses for one second, but keeps it.
+
+This delays a step-down by a second or two, and makes long pauses of writes rare: see docs/project/measurements.md.
 """
 
 import asyncio
