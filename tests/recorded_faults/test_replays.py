@@ -3,9 +3,12 @@
 import math
 import re
 from copy import replace
+from itertools import pairwise
 
 import pytest
 
+from console.cluster.availability.slowdown import HARMLESS_WAIT_S
+from console.cluster.incidents.incident import Incident
 from console.cluster.verdict.next_step import list_faults, suggest_next_step
 from console.cluster.verdict.verdict import assess_cluster
 from console.presentation.card import list_causes
@@ -80,11 +83,23 @@ def check_lost_machine(machine: str, recording: Recording, frames: list[Frame]) 
     outage = next(part for part in incident.interruptions if part.service == "requests")
     for started_at in (incident.started_at, outage.started_at):
         assert abs((started_at - recording.opened_at).total_seconds() - first_s) <= MAX_TIME_ERROR_S
+    check_later_periods(incident, recording)
 
     steps = {
         suggest_next_step(cause, frame.snapshot).label for frame in frames for cause in list_faults(frame.snapshot)
     }
     assert [step for step in steps if set(re.findall(r"mon\d|edge", step)) - {machine}] == []
+
+
+def check_later_periods(incident: Incident, recording: Recording) -> None:
+    """Each begins with the first request that waits or fails after the previous one, if that time was observed."""
+    harmed = [each for each in recording.attempts["requests"] if each.failed or each.duration_s > HARMLESS_WAIT_S]
+    periods = (part for part in incident.interruptions if part.service == "requests")
+    for earlier, later in pairwise(periods):
+        if not later.is_duration_lower_bound:
+            end_s, start_s = ((at - recording.opened_at).total_seconds() for at in (earlier.ended_at, later.started_at))
+            first_s = min(attempt.started_s for attempt in harmed if attempt.started_s > end_s)
+            assert abs(start_s - first_s) <= MAX_TIME_ERROR_S
 
 
 @pytest.mark.parametrize(("name", "has_backlog"), [("freeze-disk-of-primary", True), ("lock-primary", False)])

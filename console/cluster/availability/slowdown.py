@@ -8,6 +8,8 @@ Load balancers report only mean times, which a few exports or long polls raise a
 4. accordingly more requests are open, whereas long polls and exports were already open while most answers were quick.
 
 A new console has no past. It compares with the load balancer's own average, which includes the usual long polls.
+
+These rules need many answers, and an answer is counted only at its end. So a slowdown is dated apart from them.
 """
 
 from collections import deque
@@ -16,6 +18,7 @@ from statistics import fmean, median
 from typing import NamedTuple
 
 from console.cluster.availability.comparison import MIN_SYMPTOM_COUNT, OUTLIER_FACTOR, has_lost_successes
+from console.cluster.availability.failure_periods import MIN_RECOVERY_S
 from console.cluster.availability.meter import DELAY_FACTOR, MAX_WINDOW_S, MIN_HARMFUL_WAIT_S, MIN_REQUESTS_PER_WINDOW
 from console.cluster.snapshot import Route, Traffic
 from console.cluster.snapshot.traffic import Slowdown
@@ -50,6 +53,37 @@ class _Interval(NamedTuple):
     open_requests: int
 
 
+class _WaitPeriod:
+    """The latest time in which clients waited for seconds, from the first request to the last answer.
+
+    If the answers of the tenth second took 4 s, their clients have waited since 5.5 s. A pause ends the period only if
+    other answers came meanwhile, because a quiet site has pauses anyway.
+    """
+
+    def __init__(self) -> None:
+        self.ages_s: tuple[float, float] | None = None
+        """Of its beginning and its end, at the end of the latest interval."""
+        self._answers_since = 0
+
+    def add(self, interval: _Interval, *, is_harmful: bool) -> None:
+        """While the slowdown is harmful, any slow mean counts: the last long waits share theirs with quick answers."""
+        if self.ages_s:
+            self.ages_s = self.ages_s[0] + interval.length_s, self.ages_s[1] + interval.length_s
+        limit_ms = 0.0 if is_harmful else 1000 * HARMLESS_WAIT_S
+        if not _is_slow([interval], END_SHARE) or _compute_slow_ms([interval]) < limit_ms:
+            self._answers_since += interval.answers
+            return
+        answer_age_s = interval.length_s / 2
+        request_age_s = answer_age_s + interval.total_ms / interval.answers / 1000
+        if self.ages_s and not self._has_ended(pause_s=self.ages_s[1] - request_age_s):
+            request_age_s = max(request_age_s, self.ages_s[0])
+        self.ages_s = request_age_s, answer_age_s
+        self._answers_since = 0
+
+    def _has_ended(self, pause_s: float) -> bool:
+        return pause_s > (MIN_RECOVERY_S if self._answers_since >= MIN_SYMPTOM_COUNT else MAX_WINDOW_S)
+
+
 class SlowdownDetector:
     """Follows one backend. The time of a slowdown does not become part of its past."""
 
@@ -60,6 +94,7 @@ class SlowdownDetector:
         """During a slowdown: the intervals before it."""
         self._usual_ms = 0.0
         self._observed_s = 0.0
+        self._waits = _WaitPeriod()
 
     def add(
         self, backend: Traffic, servers: Sequence[Sequence[Traffic]], open_requests: int, client_share: float
@@ -72,6 +107,7 @@ class SlowdownDetector:
         interval = _Interval(backend.window_s, backend.timed, slow_answers, backend.total_response_ms, open_requests)
         self._intervals.append(interval)
         self._observed_s += interval.length_s
+        self._waits.add(interval, is_harmful=bool(self.slowdown and self.slowdown.is_harmful))
         if not (self.slowdown or slow_answers):
             return
         window = _select_newest(self._intervals, MIN_WINDOW_S, MIN_WINDOW_ANSWERS, MIN_SLOW_INTERVALS)
@@ -117,7 +153,12 @@ class SlowdownDetector:
         newest = _select_newest(window, 0.0, MIN_REQUESTS_PER_WINDOW)
         is_harmful = _is_slow(newest, share * client_share) and response_ms >= 1000 * limit_s
         is_certain = bool(self._past) or _add_up(self._intervals).delayed >= MIN_WINDOW_ANSWERS
-        return Slowdown(response_ms=response_ms, usual_ms=self._usual_ms, is_harmful=is_harmful and is_certain)
+        return Slowdown(
+            response_ms=response_ms,
+            usual_ms=self._usual_ms,
+            is_harmful=is_harmful and is_certain,
+            wait_ages_s=self._waits.ages_s,
+        )
 
 
 def _may_be_slow(backend: Route) -> bool:

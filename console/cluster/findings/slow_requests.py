@@ -37,7 +37,7 @@ MAX_QUICK_ROUND_TRIP_MS = 100.0
     critical=FindingRank.OUTAGE + 1,  # any other finding on the backend says more
     warning=FindingRank.REDUNDANCY + 1,
     layer=Layer.POOL,
-    step="find out what the requests wait for on {hosts}",
+    step="find out what the slow requests wait for",  # no node is known to be the cause
 )
 def detect_slow_requests(snapshot: Snapshot) -> Iterator[Finding]:
     """Most answers of a backend are slow, and take many times as long as before. Critical if they take 3 s or more.

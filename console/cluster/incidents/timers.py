@@ -5,13 +5,14 @@ estimate can be wrong by one `fail_timeout`. A request that waits counts as fail
 balancer.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
 from console.cluster.availability.comparison import MIN_SYMPTOM_SHARE
 from console.cluster.availability.meter import RATE_WINDOW_S
+from console.cluster.availability.requests import is_harmfully_slow
 from console.cluster.availability.scattered_errors import MAX_PERIOD_S
 from console.cluster.availability.skipped_servers import is_skipped_while_down
 from console.cluster.findings.shared_faults import MIN_RECOVERY_DURATION
@@ -151,6 +152,16 @@ def _may_still_fail(snapshot: Snapshot) -> bool:
     return not is_counted and not all(map(is_skipped_while_down, failed))
 
 
+def _list_slow_periods(snapshot: Snapshot) -> Iterator[tuple[datetime, datetime]]:
+    """For each backend with a harmful slowdown, its first request that waited, and its latest slow answer."""
+    for balancer in snapshot.balancers:
+        read_at = snapshot.at - timedelta(seconds=balancer.age_s or 0.0)
+        for backend in balancer.facts.backends:
+            if backend.slowdown and backend.slowdown.wait_ages_s and is_harmfully_slow(backend, snapshot):
+                first_s, last_s = backend.slowdown.wait_ages_s
+                yield _round(read_at - timedelta(seconds=first_s)), _round(read_at - timedelta(seconds=last_s))
+
+
 class RequestOutageTimer(OutageTimer):
     """Times failed requests by the readings of probes and counters."""
 
@@ -166,6 +177,11 @@ class RequestOutageTimer(OutageTimer):
         self._longest_wait_s = 0.0
         self._probe_failed_at = self._failing_at
         """The readings lack the timeouts of a busy console, also those that a silent node has confirmed."""
+        self._slow_since: datetime | None = None
+        self._slow_until: datetime | None = None
+        """When clients waited for slow answers during this interruption."""
+        self._is_only_slow = False
+        """At its latest failure, requests only waited, and a slowdown showed that."""
 
     def update(self, snapshot: Snapshot) -> None:
         if self._is_failing(snapshot) and any(probe.result is SuccessState.NO for probe in snapshot.probes):
@@ -206,6 +222,48 @@ class RequestOutageTimer(OutageTimer):
         return not is_first_reading and any(balancer.health is Health.UP for balancer in snapshot.balancers)
 
     def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
+        has_just_ended = interruption.ended_at == snapshot.at
+        interruption = self._time_failures(interruption, snapshot)
+        if self.is_running and SuccessState.PARTLY in self._results:
+            self._note_slowdowns(snapshot)
+        interruption = self._time_start_of_slowdown(interruption)
+        return self._time_end_of_slowdown(interruption, snapshot) if has_just_ended else interruption
+
+    def _note_slowdowns(self, snapshot: Snapshot) -> None:
+        periods = list(_list_slow_periods(snapshot))
+        self._is_only_slow = bool(periods) and snapshot.availability.requests.is_waiting
+        for since, until in periods:
+            self._slow_since = min(since, self._slow_since or since)
+            self._slow_until = max(until, self._slow_until or until)
+
+    def _time_start_of_slowdown(self, interruption: Interruption) -> Interruption:
+        """It is noticed many seconds after the first request that waited. No time belongs to two interruptions."""
+        if self._slow_since is None or interruption.is_duration_lower_bound:
+            return interruption
+        earliest = self._noticed_at - timedelta(seconds=MAX_PERIOD_S)
+        start = max(self._slow_since, earliest, self._previous_end or earliest)
+        if self._is_start_measured and interruption.started_at - start <= MAX_TIME_BETWEEN_READINGS:
+            return interruption  # a probe or a counter is more exact than a mean time
+        if start >= interruption.started_at:
+            return interruption
+        self._is_start_measured = False
+        return replace(interruption, started_at=start)
+
+    def _time_end_of_slowdown(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
+        """The last slow answer, if nothing else dates the end, or if it came clearly later.
+
+        A few slow answers follow most failures, and do not replace their exact end.
+        """
+        if self._slow_until is None or interruption.ended_at is None:
+            return interruption
+        is_undated = interruption.ended_at == snapshot.at and self._is_only_slow
+        tolerance = MAX_TIME_BETWEEN_READINGS / 2 if self._has_only_waited else timedelta(seconds=RATE_WINDOW_S)
+        if is_undated or self._slow_until - interruption.ended_at > tolerance:
+            end = max(interruption.started_at, self._slow_until)
+            return replace(interruption, ended_at=end, is_duration_measured=False)
+        return interruption
+
+    def _time_failures(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
         """Each end lies in the middle between two readings, which halves the largest error.
 
         A probe that succeeds at 03:10:00 and fails at 03:10:02 gives a start at 03:10:01. A lower bound ends with
@@ -260,6 +318,8 @@ class RequestOutageTimer(OutageTimer):
 
     def _start(self, now: datetime) -> Interruption:
         self._previous_end = self.latest.ended_at if self.latest else None
+        self._slow_since = None
+        self._slow_until = None
         return super()._start(now)
 
 

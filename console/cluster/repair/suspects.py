@@ -2,6 +2,7 @@
 
 from console.cluster.findings.finding import DATABASE_LAYERS, Layer, get_layer
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
+from console.cluster.findings.slow_requests import SLOWDOWN_CODE
 from console.cluster.findings.steps import find_working_balancer
 from console.cluster.routing.balancer_clients import is_standby
 from console.cluster.routing.serving import group_by_backend, is_reached_by_peer
@@ -67,7 +68,8 @@ def list_silent_roles(name: str, snapshot: Snapshot) -> tuple[str, ...]:
 def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
     """The load balancer if its servers work through another one, or if the errors are not theirs.
 
-    A full queue gives errors of the load balancer too, but its cause is that the servers are slow.
+    A full queue gives errors of the load balancer too, but its cause is that the servers are slow. Nor do its
+    errors explain slow answers: they may be left from the seconds in which it had no server.
     """
     name, _, backend = finding.subject.partition("/")
     pool = group_by_backend(snapshot).get((name, backend), ())
@@ -81,6 +83,8 @@ def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
         return servers
     if not finding.nodes and find_working_balancer(finding.subject, snapshot):
         return (name,)
+    if finding.code == SLOWDOWN_CODE:
+        return servers
     balancer = snapshot.find_balancer(name)
     route = balancer.facts.find_backend(backend) if balancer else None
     of_servers = add_up([entry.traffic for _, entry in pool if entry.traffic])

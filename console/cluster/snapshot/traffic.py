@@ -22,6 +22,8 @@ class Slowdown(Immutable, kw_only=True):
     usual_ms: Uncompared[float] = 0.0
     is_harmful: bool = False
     """They take so long that clients begin to give up."""
+    wait_ages_s: Uncompared[tuple[float, float] | None] = None
+    """How long before the reading clients began to wait for seconds, and when the last of them got its answer."""
 
 
 class Route(Immutable, kw_only=True):

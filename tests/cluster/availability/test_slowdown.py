@@ -7,8 +7,11 @@ import pytest
 
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions
 from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.repair.suspects import list_suspects
 from console.cluster.snapshot import ConsoleState
+from console.cluster.verdict.next_step import suggest_next_step
 from tests.cluster.availability.site import QUICK, Site, summarize
+from tests.cluster.incidents.series import at
 
 pytestmark = pytest.mark.thorough
 
@@ -60,6 +63,42 @@ def test_requests_wait_if_most_answers_take_seconds(seed: int) -> None:
     slow = next(snapshot for snapshot in snapshots if [f.code for f in snapshot.findings] == ["requests-slow"])
     starved = assess_snapshot(replace(slow, console_state=ConsoleState(is_cpu_starved=True)))
     assert summarize(starved) == ("DEGRADED", "not measured", ["requests-slow lb1/app"])
+
+
+@pytest.mark.parametrize(("users_per_s", "answer_s"), [(3, 3.5), (10, 4.0)])
+@pytest.mark.parametrize("follows_errors", [False, True])
+def test_a_slowdown_is_dated_by_when_clients_waited(users_per_s: float, answer_s: float, follows_errors: bool) -> None:
+    site = start(users_per_s)
+    site.run(30)
+    began_s = site.now_s
+    if follows_errors:
+        site.answers = dict.fromkeys(site.answers, (503, 0.005))
+        site.run(8)
+    for seconds in (2.2, answer_s):
+        site.answers = dict.fromkeys(site.answers, (200, seconds))
+        site.run(15)
+    site.answers = dict.fromkeys(site.answers, QUICK)
+    site.run(25)
+    ended_s = max(end_s for start_s, end_s, _ in site.results if end_s - start_s > 2)
+    parts = [part for incident in site.tracker.incidents for part in incident.interruptions]
+    assert abs(min(part.started_at for part in parts) - at(began_s)).total_seconds() <= 2
+    assert abs(max(part.ended_at for part in parts) - at(ended_s)).total_seconds() <= 3
+    assert sum(part.duration_s for part in parts) == pytest.approx(ended_s - began_s, abs=4)
+
+
+def test_the_advice_on_a_slowdown_blames_no_healthy_node() -> None:
+    site = start(10)
+    site.run(30)
+    site.answers = dict.fromkeys(site.answers, (200, 0.9))
+    snapshot = site.run(12)[-1]
+    [finding] = (finding for finding in snapshot.findings if finding.code == "requests-slow")
+    assert suggest_next_step(finding, snapshot).label == "find out what the slow requests wait for"
+
+    [balancer] = snapshot.balancers
+    [backend] = balancer.facts.backends
+    with_own_errors = replace(backend, traffic=replace(backend.traffic, failed=3))
+    balancer = replace(balancer, facts=replace(balancer.facts, backends=(with_own_errors,)))
+    assert list_suspects(finding, replace(snapshot, balancers=(balancer,))) == ("app1", "app2", "app3")
 
 
 def test_open_websockets_do_not_hide_a_slowdown() -> None:
