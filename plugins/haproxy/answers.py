@@ -19,6 +19,8 @@ STATS_ROW_TYPES = frozenset({FRONTEND_TYPE, BACKEND_TYPE, SERVER_TYPE, LISTENER_
 CHECK_CONFIGURED_BIT = 0x02
 CHECK_ENABLED_BIT = 0x04
 """Bits of srv_check_state and srv_agent_state: the check is configured and enabled."""
+FIRST_CHECK_RESULT = 3
+"""Lower values of `srv_check_status` mean that no check has ended yet."""
 
 
 class ParseError(Exception):
@@ -48,6 +50,8 @@ class ServerState(Immutable):
     """The host name that the address was resolved from."""
     port: int = 0
     """The port; 0: the client's destination port."""
+    was_checked: bool = False
+    """It has the result of a health check, which a slot keeps when it loses its address."""
 
 
 def require_complete_response(answer: str) -> str:
@@ -133,6 +137,7 @@ def parse_server_states(answer: str) -> ServerStates:
             address=row.get("srv_addr", "-").removeprefix("-"),
             hostname=row.get("srv_fqdn", "-").removeprefix("-"),
             port=get_int(row, "srv_port") or 0,
+            was_checked=(get_int(row, "srv_check_status") or 0) >= FIRST_CHECK_RESULT,
         )
     return states
 

@@ -122,7 +122,12 @@ def add_free_slots(backend: Backend, states: ServerStates, servers: Iterable[Poo
         for name, flags in flags_by_slot.items()
         if parse_forced_state(flags) is not Admin.READY and not flags & DISABLED_IN_CONFIG_BIT
     )
-    return replace(backend, free_slots=tuple(flags_by_slot), closed_slots=tuple(closed))
+    return replace(
+        backend,
+        free_slots=tuple(flags_by_slot),
+        closed_slots=tuple(closed),
+        has_vacated_slot=any(states[backend.name, name].was_checked for name in flags_by_slot),
+    )
 
 
 def parse_status(status: str, flags: int, check: Health, tracked: str) -> ServerStatus:

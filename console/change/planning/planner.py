@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from console.change.actions.pools.slots import list_dns_backends
 from console.change.operations.pools.persist_option import NO, PERSIST_PARAMETER
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.planning.draft import ConsoleRecords, Draft, Rule, add_remarks
@@ -116,9 +117,8 @@ def _complete_hold(plan: Plan, snapshot: Snapshot) -> PlannedHold | None:
         return None
     fault = find_own_fault(snapshot, plan.target) if plan.effect.takes_out_of_service else plan.hold.fault
     is_downtime = downtime.belongs_to_downtime(snapshot, plan) and not snapshot.unmanaged_balancer
-    server = snapshot.find_app_server(plan.target)
-    dns_backends = sorted({entry.backend for entry in server.entries if entry.is_slot}) if server else ()
-    return replace(plan.hold, fault=fault, is_downtime=is_downtime, dns_backends=tuple(dns_backends))
+    dns_backends = list_dns_backends(snapshot, plan.target)
+    return replace(plan.hold, fault=fault, is_downtime=is_downtime, dns_backends=dns_backends)
 
 
 def add_commands(plan: Plan, plugins: PluginInstances) -> Plan:

@@ -159,7 +159,8 @@ class Hold(Immutable, kw_only=True):
     is_persisted: bool = False
     """Stored by 0.7.0, whose downtime has disabled the server in the configuration without a mark."""
     dns_backends: tuple[str, ...] = ()
-    """The backends in which DNS had given the server a slot. It can lose these while it is stopped."""
+    """The backends in which DNS had given the server a slot. It can lose these while it is stopped. Those of another
+    server of its service are `server/backend`."""
 
     @property
     def stop(self) -> PlannedStop | None:

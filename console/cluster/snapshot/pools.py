@@ -317,6 +317,8 @@ class Backend(Immutable, kw_only=True):
     """The entries that wait for an address from DNS."""
     closed_slots: tuple[str, ...] = ()
     """Those of them that have kept the drain or maintenance of their last server, and pass it on to the next one."""
+    has_vacated_slot: bool = False
+    """A free slot is known to have had a server."""
 
     def options_of(self, server: str, host: str = "") -> str:
         """The parameters with which a server of that name is added."""

@@ -87,16 +87,26 @@ def _predict_pools(snapshot: Snapshot, plan: Plan, target: str) -> Snapshot:
 
 
 def _return_server(snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    server = replace(find_node_to_start(snapshot, name), has_planned_stop=True).server_to_enable
-    step = server and ready.make_set_ready_step(server)
-    if not server or not step:
+    roles = replace(find_node_to_start(snapshot, name), has_planned_stop=True)
+    return_steps = _make_return_steps(snapshot, roles)
+    if not roles.app_server or not return_steps:
         return plan
-    checks = list(check_backends(snapshot, server))
+    server = roles.server_to_enable
+    checks = list(check_backends(snapshot, server)) if server else []
     if not any(earlier.op.started_service for earlier in plan.steps):
-        checks.append(check_health(snapshot, server))
-    steps = (*plan.steps, _make_health_step(ServerHealthy(name), float(parameters["deadline"])), step)
+        checks.append(check_health(snapshot, roles.app_server))
+    steps = (*plan.steps, _make_health_step(ServerHealthy(name), float(parameters["deadline"])), *return_steps)
     with_peer = replace(plan, steps=steps, checks=tuple(merge_checks(plan.checks, checks)))
-    return _choose_plan(plan, persist.persist_return(with_peer, snapshot, server, parameters), name)
+    if server:
+        with_peer = persist.persist_return(with_peer, snapshot, server, parameters)
+    return _choose_plan(plan, with_peer, name)
+
+
+def _make_return_steps(snapshot: Snapshot, roles: NodeToStart) -> list[Step]:
+    """The steps that put a server back into the entries that it has, and into the slots that it has lost."""
+    ready_step = roles.server_to_enable and ready.make_set_ready_step(roles.server_to_enable)
+    slot_step = None if roles.hold else make_slot_step(snapshot, roles.node.name)
+    return [step for step in (ready_step, slot_step) if step]
 
 
 def _return_balancer(
@@ -125,9 +135,7 @@ def _choose_plan(plan: Plan, with_peer: Plan, name: str) -> Plan:
 
 def _plan_node(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, ParameterValue]) -> Plan:
     target = roles.node.name
-    ready_step = roles.server_to_enable and ready.make_set_ready_step(roles.server_to_enable)
-    slot_step = None if roles.hold else make_slot_step(snapshot, target)
-    return_steps = [step for step in (ready_step, slot_step) if step]
+    return_steps = _make_return_steps(snapshot, roles)
     start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
     has_stop = roles.has_planned_stop
     if has_stop and roles.is_running and not return_steps:  # a reboot has started it

@@ -9,6 +9,7 @@ from console.change.actions.pools import persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.slots import make_slot_step
 from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
 from console.change.operations.pools.persist_option import PERSIST_RETURN_PARAMETER
 from console.change.operations.pools.proofs import HasAdminState
@@ -39,7 +40,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             check_health(snapshot, server),
             *(() if step else _check_not_disabled(server)),
         ),
-        steps=(step,) if step else (),
+        steps=tuple(filter(None, (step, make_slot_step(snapshot, target)))),
         state_fingerprint=pool.make_state_fingerprint(server),
         risks=tuple(_list_risks(snapshot, server)),
         notes=(*_list_notes(snapshot, server), *list_return_notes(snapshot, server)),

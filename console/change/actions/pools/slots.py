@@ -2,9 +2,14 @@
 
 1. Its former slot has kept the maintenance of the stop. DNS gives the server any free slot, also one that another
    server has left. So all free slots of its backends are made ready: an empty slot keeps no particular server out.
-2. The hold of a stop names these backends. Otherwise only a server without any entry can have left one: where a slot is
-   closed for no known reason, or, after a crash, where DNS assigns all servers.
-3. If DNS does not list the server in time, it keeps running, because a rollback cannot help. The run is then not done.
+2. A hold names these backends, also for the other servers of its service, which stop with it.
+3. A crash leaves no record. A server without any entry has then left a backend where a slot is closed for no known
+   reason, or where DNS assigns all servers.
+4. A failed server with other entries is compared with the running servers of those backends. It has left a backend in
+   which they all have a slot, and not one in which none has. If that does not decide, a vacated slot counts as its own.
+5. If DNS does not list the server in time, it keeps running, because a rollback cannot help. The run is then not done.
+
+Example: app1 and app2 are static in `admin`, and app1 has a slot in `app`. After its crash, app2 needs one too.
 """
 
 from collections.abc import Iterator
@@ -14,9 +19,17 @@ from console.change.operations.pools.operations import BackendServer, SetAdminSt
 from console.change.operations.pools.proofs import ServesTraffic
 from console.change.values.plan import Step, make_wait_step
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, Snapshot
+from console.cluster.snapshot.services import list_service_nodes
 
 DNS_TIMEOUT_S = 90.0
 """For the registration of the server, and for the caches of the name servers."""
+
+
+def list_dns_backends(snapshot: Snapshot, target: str) -> tuple[str, ...]:
+    """The value of `Hold.dns_backends` for this node."""
+    servers = filter(None, map(snapshot.find_app_server, list_service_nodes(snapshot.nodes, target)))
+    slots = ((server.name, entry.backend) for server in servers for entry in server.entries if entry.is_slot)
+    return tuple(sorted({backend if name == target else f"{name}/{backend}" for name, backend in slots}))
 
 
 def make_slot_step(snapshot: Snapshot, name: str) -> Step | None:
@@ -52,15 +65,50 @@ def _list_left_backends(snapshot: Snapshot, server: AppServer) -> Iterator[tuple
             yield from ((balancer.name, pool) for pool in pools if _has_left(snapshot, server, balancer.name, pool))
 
 
+def _list_recorded_slots(snapshot: Snapshot) -> Iterator[tuple[str, str]]:
+    """Each server and backend that a hold names."""
+    for hold in snapshot.holds:
+        for record in hold.dns_backends:
+            name, _, backend = record.rpartition("/")
+            yield name or hold.target, backend
+
+
+def _has_entry(server: AppServer, balancer: str, backend: str) -> bool:
+    return any((entry.balancer, entry.backend) == (balancer, backend) for entry in server.entries)
+
+
 def _has_left(snapshot: Snapshot, server: AppServer, balancer: str, pool: Backend) -> bool:
-    """Whether the server has lost its slot in this backend, and is to get one again (rule 2)."""
-    hold = snapshot.find_hold(server.name)
-    if hold and hold.dns_backends:
-        has_slot = any((entry.balancer, entry.backend) == (balancer, pool.name) for entry in server.entries)
-        return pool.name in hold.dns_backends and not has_slot
-    if server.entries:
+    """Whether the server has lost its slot in this backend, and is to get one again (rules 2 to 4)."""
+    if _has_entry(server, balancer, pool.name):
         return False
-    if pool.closed_slots and not any(pool.name in other.dns_backends for other in snapshot.holds):
+    recorded = list(_list_recorded_slots(snapshot))
+    if own := [backend for name, backend in recorded if name == server.name]:
+        return pool.name in own
+    is_explained = any(backend == pool.name for _, backend in recorded)
+    if not server.entries and pool.closed_slots and not is_explained:
         return True
-    entries = (entry for other in snapshot.app_servers for entry in other.entries if entry.balancer == balancer)
-    return hold is None and all(entry.is_slot or entry.backup for entry in entries)
+    if _was_taken_out_working(snapshot, server.name):  # its slots would have been recorded
+        return False
+    if not server.entries:
+        entries = (entry for other in snapshot.app_servers for entry in other.entries if entry.balancer == balancer)
+        return all(entry.is_slot or entry.backup for entry in entries)
+    if server.health is Health.UP:
+        return False
+    answers = {_has_entry(peer, balancer, pool.name) for peer in _list_running_peers(snapshot, server)}
+    if len(answers) == 1:
+        return answers.pop()
+    return (pool.has_vacated_slot or bool(pool.closed_slots)) and not is_explained
+
+
+def _was_taken_out_working(snapshot: Snapshot, name: str) -> bool:
+    hold = snapshot.find_hold(name)
+    return not hold.fault if hold else snapshot.find_planned_stop(name) is not None
+
+
+def _list_running_peers(snapshot: Snapshot, server: AppServer) -> Iterator[AppServer]:
+    """The healthy servers that share a backend with it. A backup is often set up differently, so it does not count."""
+    backends = {(entry.balancer, entry.backend) for entry in server.entries}
+    for other in snapshot.app_servers:
+        is_peer = any((entry.balancer, entry.backend) in backends and not entry.backup for entry in other.entries)
+        if is_peer and other.health is Health.UP:
+            yield other

@@ -75,13 +75,14 @@ class ServesTraffic(Immutable, Proof, tag="Serves"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         server = snapshot.find_app_server(self.server)
-        balancers = {slot.balancer for slot in self.slots}
-        slots = [e for e in (server.entries if server else ()) if e.is_slot and e.balancer in balancers]
+        backends = {(slot.balancer, slot.backend) for slot in self.slots}
+        slots = [e for e in (server.entries if server else ()) if e.is_slot and (e.balancer, e.backend) in backends]
         entries = (*(each for each in self.backend_servers if each not in self.slots), *map(to_backend_server, slots))
         unchecked = self.servers_without_checks
         failure = find_health_failure(snapshot, self.server, entries, Admin.READY, since_s, unchecked)
-        if not failure and (waiting := balancers - {slot.balancer for slot in slots}):
-            return ProofResult(False, f"DNS does not list {self.server} for {join_names(waiting)} yet")
+        if not failure and (waiting := backends - {(slot.balancer, slot.backend) for slot in slots}):
+            balancers = join_names(sorted({balancer for balancer, _ in waiting}))
+            return ProofResult(False, f"DNS does not list {self.server} for {balancers} yet")
         return failure or ProofResult(True, self.description)
 
     def is_confirmed_by_requests(self, snapshot: Snapshot) -> bool:
