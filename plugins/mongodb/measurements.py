@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 from bson import Timestamp
 from msgspec.structs import replace
+from pymongo.errors import OperationFailure
 
 from console.api import Connections, CopySize, MemberState, Rollback
 
@@ -18,6 +19,7 @@ from .documents import (
     is_writable,
     parse_write_concern,
 )
+from .errors import UNAUTHORIZED_CODE
 from .first_write import measure_commit_ack_delay
 from .initial_sync import INDEX_BUILD_QUERY, count_index_work
 from .log import find_last_rollback
@@ -40,6 +42,7 @@ EXCLUDED_STATUS_SECTIONS = dict.fromkeys(
 )
 EXCLUDED_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
 FREQUENT_SECTIONS = ("connections", "security", "defaultRWConcern", "$clusterTime", "globalLock")
+INDEX_BUILDS_SUBJECT = "index builds"
 
 MEASUREMENTS: list[Measurement] = []
 """In the order in which they are taken: those that a locked member may not answer come last."""
@@ -79,7 +82,16 @@ def _may_be_locked(results: MeasurementResults) -> bool:
 
 @register_measurement("backup lock", max_age_s=0.0, is_urgent=_may_be_locked)
 async def read_backup_lock(client: Client, results: MeasurementResults) -> None:
-    """With `$ownOps` the command needs no privilege, and still reports the lock."""
+    """Each answer to currentOp reports the lock. With `$ownOps` the command needs no privilege."""
+    is_refused = any(missing.subject == INDEX_BUILDS_SUBJECT for missing in results.member.missing_privileges)
+    if results.member.index_builds is not None and not is_refused:  # then one command reads both
+        try:
+            await _read_operations(client, results)
+        except OperationFailure as error:
+            if error.code != UNAUTHORIZED_CODE:
+                raise
+        else:
+            return
     answer = await client.admin.command({"currentOp": 1, "$ownOps": True, "opid": -1})
     results.update(backup_lock=bool(answer.get("fsyncLock")))
 
@@ -206,13 +218,21 @@ async def read_waits_for_majority(client: Client, results: MeasurementResults) -
     results.replica_set = replace(results.replica_set, are_clients_waiting=are_waiting)
 
 
-@register_measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
+@register_measurement(INDEX_BUILDS_SUBJECT, max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
 async def read_index_builds(client: Client, results: MeasurementResults) -> None:
     """Builds are operations of the server itself, so listing them needs the privilege inprog."""
+    if results.previous.get("operations read at") != results.status["date"]:
+        await _read_operations(client, results)
+
+
+async def _read_operations(client: Client, results: MeasurementResults) -> None:
+    """The index builds and the backup lock."""
     query = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
     answer = await client.admin.command({"currentOp": 1, **query})
     collections = {str(operation["ns"]) for operation in answer["inprog"] if operation.get("ns")}
     results.update(index_builds=tuple(sorted(name for name in collections if not name.endswith(".$cmd"))))
+    results.update(backup_lock=bool(answer.get("fsyncLock")))
+    results.previous["operations read at"] = results.status["date"]
 
 
 def _is_syncing(results: MeasurementResults) -> bool:

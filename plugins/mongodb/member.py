@@ -100,6 +100,8 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """How many callers wait for `refresh`."""
         self._complete_read_s = -inf
         """When the latest complete read that has ended began."""
+        self._read_s = -inf
+        """When the latest read of any kind began."""
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
         """Set by a pushed change, and by `stop`."""
@@ -292,8 +294,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
                 self._pace.record_change()
 
     async def _wait_until_due(self) -> bool:
-        """Wait until the next read; False at the end."""
+        """Wait until the next read; False at the end. A read for `refresh` takes its place."""
         await wait_for_event(self._wake, self._pace.interval_s)
+        while not self._wake.is_set() and (left_s := self._read_s + self._pace.interval_s - time.monotonic()) > 0:
+            await wait_for_event(self._wake, left_s)
         self._wake.clear()
         return not self._closing
 
@@ -351,6 +355,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             if self._complete_read_s > asked_s or self._closing:
                 return self.view
             began_s = time.monotonic()
+            self._read_s = began_s
             view = await self._read_and_publish(is_complete=is_complete)
             if is_complete:
                 self._complete_read_s = began_s

@@ -15,7 +15,13 @@ from pymongo.errors import OperationFailure
 from console.api import run_together
 from console.cluster.snapshot import MissingPrivilege, Rollback
 from plugins.mongodb.kept_client import MAX_TURN_WAIT_S, ConnectionTurns
-from plugins.mongodb.measurements import read_commit_point, read_rollback
+from plugins.mongodb.measurements import (
+    MEASUREMENTS,
+    read_backup_lock,
+    read_commit_point,
+    read_index_builds,
+    read_rollback,
+)
 from plugins.mongodb.release import get_end_of_life
 from plugins.mongodb.scheduler import Measurement, MeasurementResults, MeasurementScheduler
 
@@ -167,3 +173,29 @@ async def test_a_higher_rollback_id_alone_is_no_proof(transition: str, log: list
 
 def test_only_listed_series_have_an_end_of_life() -> None:
     assert [str(get_end_of_life(version)) for version in ("6.0.5", "12.0.1", "")] == ["2025-07-31", "None", "None"]
+
+
+@pytest.mark.parametrize("is_allowed", [True, False])
+async def test_one_command_reads_the_backup_lock_with_every_complete_read(is_allowed: bool) -> None:
+    """The privilege for index builds may be revoked after the first read."""
+    commands: list[dict[str, Any]] = []
+    server = SimpleNamespace(is_locked=False, is_allowed=True)
+
+    async def answer(command: dict[str, Any]) -> dict[str, Any]:
+        commands.append(command)
+        if not (server.is_allowed or command.get("$ownOps")):
+            raise OperationFailure("not authorized", 13)
+        return {"inprog": [], "fsyncLock": server.is_locked}
+
+    client = SimpleNamespace(admin=SimpleNamespace(command=answer))
+    chosen = [item for item in MEASUREMENTS if item.read in (read_backup_lock, read_index_builds)]
+    measuring = MeasurementScheduler(chosen, str, ConnectionTurns(1))
+    for number in range(4):
+        commands.clear()
+        server.is_locked = bool(number % 2)
+        await measuring.measure(client, {}, {"date": number}, complete=True)
+        assert measuring.results.member.backup_lock is server.is_locked
+        server.is_allowed = is_allowed
+        await asyncio.sleep(1.1)
+    assert len(commands) == 1
+    assert bool(measuring.results.member.missing_privileges) is not is_allowed
