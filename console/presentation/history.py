@@ -189,13 +189,17 @@ def _is_repair(change: RunState, failure: Incident) -> bool:
 def _present_steps(change: RunState) -> list[Row]:
     """Each step and each rollback that was started, with its result."""
     rows: dict[tuple[bool, int | None], Row] = {}
+    started = None
     for record in change.records:
         key = isinstance(record.event, events.StepUndo | events.StepUndone), record.step
         if isinstance(record.event, events.Intent):
             label = f"{'roll back ' if key[0] else ''}{record.step or ''}"
             rows[key] = Row(label, record.event.description, Status("started", StatusLevel.CHANGING))
+            started = key
         elif isinstance(record.event, events.StepVerified | events.StepUndone) and key in rows:
             rows[key] = rows[key]._replace(status=STEP_STATUS_BY_OUTCOME.get(record.outcome or "", rows[key].status))
+        elif isinstance(record.event, events.StepResult) and record.event.is_withdrawn and started:
+            rows[started] = rows[started]._replace(status=Status("not sent", StatusLevel.CHANGING))
         elif isinstance(record.event, events.StageReached):
             rows[False, -record.seq] = Row("stage", record.event.title)
     return list(rows.values())

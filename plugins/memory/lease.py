@@ -160,6 +160,12 @@ class MemoryLease:
             raise api.Unclear("the Primary did not acknowledge the write: timed out")
         return True
 
+    async def renew_with_document(
+        self, rid: str, document: api.SharedDocument, *, ttl_s: float, says: str, changes_set: str = ""
+    ) -> bool:
+        state = await self.renew(rid, ttl_s=ttl_s, says=says, changes_set=changes_set)
+        return await self.write_document(document) and state.rid == rid
+
     def _read_documents(self) -> dict[str, api.SharedDocument]:
         self._read_state()
         now = datetime.now(UTC)

@@ -11,7 +11,7 @@ from bson.codec_options import CodecOptions
 from bson.errors import BSONError
 from msgspec import to_builtins
 from msgspec.structs import asdict, replace
-from pymongo import ReturnDocument
+from pymongo import ReturnDocument, UpdateOne
 from pymongo.errors import PyMongoError, ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 from pymongo.write_concern import WriteConcern
@@ -119,11 +119,14 @@ class MongoLease:
 
     async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> api.LeaseState:
         """Extend the lease if its request ID is unchanged, even if it has expired."""
-        fields: Document = {"expires": _from_now(ttl_s), "says": _to_literal(says), "at": "$$NOW"}
-        if changes_set:
-            change = {"what": _to_literal(changes_set), "by": "$owner", "run": "$run", "at": "$$NOW", "finished": False}
-            fields["set_change"] = change
-        return await self._update({**LEASE_FILTER, "rid": rid}, [{"$set": fields}])
+        return await self._update({**LEASE_FILTER, "rid": rid}, _make_renewal(ttl_s, says, changes_set))
+
+    async def renew_with_document(
+        self, rid: str, document: api.SharedDocument, *, ttl_s: float, says: str, changes_set: str = ""
+    ) -> bool:
+        renewal = UpdateOne({**LEASE_FILTER, "rid": rid}, _make_renewal(ttl_s, says, changes_set))
+        async with self._open_collection("lease") as leases:
+            return await shared_documents.write_document(leases, document, renewal)
 
     async def release(self, rid: str) -> None:
         finished = {"$mergeObjects": ["$set_change", {"finished": True, "at": "$$NOW"}]}
@@ -284,6 +287,14 @@ async def _read(leases: Collection) -> Mapping[str, Any]:
     """The majority-committed document with the server's time; empty if it does not exist."""
     cursor = await leases.aggregate([{"$match": LEASE_FILTER}, {"$set": {"at": "$$NOW"}}])
     return next(iter(await cursor.to_list()), {})
+
+
+def _make_renewal(ttl_s: float, says: str, changes_set: str) -> list[Document]:
+    fields: Document = {"expires": _from_now(ttl_s), "says": _to_literal(says), "at": "$$NOW"}
+    if changes_set:
+        change = {"what": _to_literal(changes_set), "by": "$owner", "run": "$run", "at": "$$NOW", "finished": False}
+        fields["set_change"] = change
+    return [{"$set": fields}]
 
 
 def _to_literal(value: object) -> Document:

@@ -3,14 +3,16 @@
 from collections.abc import Mapping
 from typing import Any
 
+from pymongo import UpdateOne
 from pymongo.asynchronous.collection import AsyncCollection
-from pymongo.errors import DuplicateKeyError
+from pymongo.errors import BulkWriteError, OperationFailure
 
 from console.api import SharedDocument
 
 Collection = AsyncCollection[dict[str, Any]]
 
 ID_PREFIX = "shared/"
+DUPLICATE_KEY_CODE = 11000
 # A document that was edited by hand must not hide the others.
 WRITTEN_AT_EXPR = {"$convert": {"input": "$at", "to": "date", "onError": "$$NOW", "onNull": "$$NOW"}}
 ADD_AGE_PIPELINE_STAGE = {"$set": {"age_ms": {"$subtract": ["$$NOW", WRITTEN_AT_EXPR]}}}
@@ -32,7 +34,8 @@ async def read_document(leases: Collection, key: str) -> SharedDocument | None:
     return next(map(_parse_document, await cursor.to_list()), None)
 
 
-async def write_document(leases: Collection, document: SharedDocument) -> bool:
+async def write_document(leases: Collection, document: SharedDocument, *earlier_updates: UpdateOne) -> bool:
+    """Whether it is stored, and each other update has found its document. All are sent in one command."""
     fields = {"revision": document.revision, "summary": document.summary, "content": document.content}
     update = {
         "$set": {name: value for name, value in fields.items() if value is not None},
@@ -40,11 +43,17 @@ async def write_document(leases: Collection, document: SharedDocument) -> bool:
     }
     is_new = document.revision == 1
     expected = {"$not": {"$type": ["int", "long"]}} if is_new else document.revision - 1
+    own_update = UpdateOne({"_id": ID_PREFIX + document.key, "revision": expected}, update, upsert=is_new)
+    updates = [*earlier_updates, own_update]
     try:
-        result = await leases.update_one({"_id": ID_PREFIX + document.key, "revision": expected}, update, upsert=is_new)
-    except DuplicateKeyError:
-        return False
-    return is_new or bool(result.matched_count)
+        result = await leases.bulk_write(updates)
+    except BulkWriteError as error:
+        failure = [*error.details["writeErrors"], *error.details["writeConcernErrors"]][0]
+        if failure.get("code") == DUPLICATE_KEY_CODE:
+            return False
+        # The error itself quotes the whole document, and has no useful code.
+        raise OperationFailure(failure.get("errmsg", ""), failure.get("code"), failure) from None
+    return result.matched_count + result.upserted_count == len(updates)
 
 
 def _parse_document(row: Mapping[str, Any]) -> SharedDocument:

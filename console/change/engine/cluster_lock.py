@@ -9,7 +9,7 @@ consoles with the same state directory, and the lease in the replica set exclude
 3. An expired lease is taken over. Its change is unfinished, so the confirmed plan must have named that.
 4. An election or reconfiguration is refused within `block_s` of the last one, unless the operator insists.
 5. The lock is checked before each operation. A run that has lost it sends nothing more, not even a rollback, because
-   another operator may be at work.
+   another operator may be at work. A step that only waits does not ask the replica set.
 6. A run that waits for a copy of data releases the lock (copy_wait.py). To get it again, it waits where rules 1, 2 and
    4 would refuse it. It reports a takeover by rule 3, because nobody may be watching by then. A run that has begun
    without the lease continues without it, because the copy may be what the lease waits for.
@@ -19,6 +19,9 @@ change, and takes the lease by rule 3. When the laptop wakes up, Ann's run stops
 """
 
 import shlex
+import time
+from math import inf
+from typing import Never
 
 from console.base.system.tasks import TaskOwner
 from console.base.values.duration import format_rounded_duration
@@ -30,6 +33,7 @@ from console.change.journal.host_lock import HostLock, HostLockTaken
 from console.change.journal.record import format_user_at_host
 from console.change.planning.registry import find_action
 from console.change.planning.rules.common import check_lease_takeover
+from console.change.sharing.sharing import RunTakenOver
 from console.change.values.events import EventKind, join_sentences
 from console.change.values.plan import describe_blocking_checks
 from console.cluster.replication.write_concern import describe_blocking_losses
@@ -38,6 +42,8 @@ from console.ports.protocols import Holder, LeaseStore, Refused, Unclear
 
 NO_LEASE_EXPLANATION = "Without it you can only change app servers and load balancers, or repair the replica set"
 NO_LEASE_HINT = "To continue without it, make sure that no other change is running, give --without-lease and type"
+MAX_RENEWAL_AGE_S = 1.0
+"""An older renewal is no check of the lease: this process may have been suspended since."""
 
 
 class LockLost(Exception):
@@ -119,19 +125,39 @@ class ClusterLock:
 
         `changes_set`: the replica set must also store that this run changes it.
         """
-        reason = ""
-        if self._run.is_in_background:
-            raise LockLost("the wait for a copy of data, during which it holds no lock")
-        if self._host_lock and not self._host_lock.is_held:
-            reason = "the loss of the lock on this machine: its file was deleted, so another console can get the lock"
-        elif self._lease:
-            change = f"{self._run.plan.action} {self._run.plan.target}"
-            reason = await self._lease.read_loss_reason(change if changes_set else "")
-        if reason:
-            await self._cluster.journal.write(
-                events.LeaseLost(message=reason, fence=self.fence), run=self._run.id, step=step
-            )
-            raise LockLost(reason)
+        await self._check_host_lock(step)
+        if self._lease and (reason := await self._lease.read_loss_reason(self._describe_set_change(changes_set))):
+            await self._report_loss(reason, step)
+
+    async def check_known_loss(self, step: int) -> None:
+        """Like `check_held`, but it asks the replica set only if the lease is in doubt."""
+        await self._check_host_lock(step)
+        if self._lease and self._lease.is_in_doubt:
+            await self.check_held(step)
+
+    async def share_and_check_held(self, step: int, *, changes_set: bool) -> None:
+        """Share the run, and then do what `check_held` does. A run that a colleague has taken over has lost the lock.
+
+        If possible, the same request renews the lease. Unless that has just succeeded, the lease is checked separately.
+        """
+        renewed_s = -inf
+
+        def note_renewal() -> None:
+            nonlocal renewed_s
+            renewed_s = time.monotonic()
+
+        if sharing := self._cluster.sharing:
+            change = self._describe_set_change(changes_set)
+            writer = self._lease.make_renewing_writer(change, note_renewal) if self._lease else None
+            try:
+                with sharing.write_next_with(writer):
+                    await sharing.share_run(self._run.id, insist=not self.without_lease)
+            except RunTakenOver as takeover:
+                raise LockLost(f"the takeover by {takeover.owner}") from None
+        if time.monotonic() - renewed_s > MAX_RENEWAL_AGE_S:
+            await self.check_held(step, changes_set=changes_set)
+        else:
+            await self.check_known_loss(step)
 
     async def release(self) -> None:
         """Release it, whatever the outcome of the run; never raises."""
@@ -149,6 +175,22 @@ class ClusterLock:
         """Release it at the end of the run. A lease that still could not be released then expires."""
         await self.release()
         await self._repeated_releases.close()
+
+    async def _check_host_lock(self, step: int | None) -> None:
+        if self._run.is_in_background:
+            raise LockLost("the wait for a copy of data, during which it holds no lock")
+        if self._host_lock and not self._host_lock.is_held:
+            reason = "the loss of the lock on this machine: its file was deleted, so another console can get the lock"
+            await self._report_loss(reason, step)
+
+    async def _report_loss(self, reason: str, step: int | None) -> Never:
+        """Raises LockLost or JournalError."""
+        event = events.LeaseLost(message=reason, fence=self.fence)
+        await self._cluster.journal.write(event, run=self._run.id, step=step)
+        raise LockLost(reason)
+
+    def _describe_set_change(self, changes_set: bool) -> str:
+        return f"{self._run.plan.action} {self._run.plan.target}" if changes_set else ""
 
     def _acquire_host_lock(self) -> HostLock:
         """Raises HostLockTaken or JournalError."""

@@ -38,21 +38,32 @@ async def record_maintenance_holds(run: Run, cluster: LiveCluster, lock: Cluster
         cluster.poller.forget_state_lost_on_reload(run.plan.target)  # such a drain is no longer wanted
     store = None if lock.without_lease else cluster.lease_store
     message = await _update_hold(run, cluster, lock, store, rolled_back)
-    if store and not rolled_back:
-        message += await end_priority_holds(run, cluster, lock)
-    if store:  # the next plan depends on them
+    if not rolled_back:
+        message += await _delete_priority_holds(run, cluster, lock)
+    message += await _record_election_blocks(run, lock, store, rolled_back)
+    if store:  # the next plan depends on them, and on the last change of the replica set
         await _read_holds(cluster, store)
-    return message + await _record_election_blocks(run, lock, store, rolled_back)
+    return message
 
 
 async def end_priority_holds(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
     """Delete the holds of the priorities that the run or its rollback has set; return what to add to the outcome."""
-    if cluster.lease_store is None or lock.without_lease or not list_reconfigured_members(run.plan):
-        return ""
-    await _wait_for_holds(cluster, cluster.lease_store)
-    message = await delete_ended_priority_holds(run, cluster, lock)
-    await _read_holds(cluster, cluster.lease_store)
+    message = await _delete_priority_holds(run, cluster, lock)
+    if store := _find_priority_hold_store(run, cluster, lock):
+        await _read_holds(cluster, store)
     return message
+
+
+async def _delete_priority_holds(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
+    if (store := _find_priority_hold_store(run, cluster, lock)) is None:
+        return ""
+    await _wait_for_holds(cluster, store)
+    return await delete_ended_priority_holds(run, cluster, lock)
+
+
+def _find_priority_hold_store(run: Run, cluster: LiveCluster, lock: ClusterLock) -> LeaseStore | None:
+    """None without the lease, and if the run sets no priority."""
+    return cluster.lease_store if list_reconfigured_members(run.plan) and not lock.without_lease else None
 
 
 async def record_server_fault(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:

@@ -1,4 +1,4 @@
-"""The lease of one run: renewed while it runs, checked before each step, released at the end.
+"""The lease of one run: renewed while it runs, checked before each operation, released at the end.
 
 A lease alone cannot exclude a second writer, so each change is also compared and set at its target.
 """
@@ -13,7 +13,18 @@ from console.base.system.tasks import TaskOwner
 from console.base.system.waiting import wait_until
 from console.base.values.times import format_time_of_day
 from console.cluster.snapshot.activity import Activity
-from console.ports.protocols import Claim, Holder, LeaseState, LeaseStore, Refused, Unclear
+from console.ports.capabilities import supports
+from console.ports.protocols import (
+    Claim,
+    Holder,
+    LeaseState,
+    LeaseStore,
+    Refused,
+    RenewsWithDocument,
+    SharedDocument,
+    Unclear,
+)
+from console.watch.team.board import DocumentWriter
 
 TTL_MARGIN_FRACTION = 0.1
 """Part of the lease time that the holder does not use, as a reserve."""
@@ -47,9 +58,11 @@ class HeldLease:
         self._store = store
         self._claim_id = state.rid
         self._ttl_s = ttl_s
-        self._expires_s = self._compute_expiry_s(sent_s, state)
+        self._expires_s = self._compute_expiry_s(sent_s, state.left_s)
         self._sent_s = sent_s
+        self._renewed_s = time.monotonic()
         self._status = status
+        self._published_status = ""
         self._loss_reason = ""
         self._releasing = asyncio.Event()
         self._tasks = TaskOwner()
@@ -91,6 +104,28 @@ class HeldLease:
             raise LeaseTaken(f"{_describe_state(state)}; it expires in {state.left_s:.0f} s unless it is renewed")
         return cls(store, state, sent_s, ttl_s, status)
 
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether it is known to be lost, or was not renewed in time."""
+        return bool(self._loss_reason) or time.monotonic() > self._expires_s
+
+    def make_renewing_writer(self, changes_set: str, on_renewed: Callable[[], None]) -> DocumentWriter | None:
+        """A function that renews the lease in the request that writes a document; None if the store cannot do that."""
+        if not supports(store := self._store, RenewsWithDocument):
+            return None
+
+        async def write(document: SharedDocument) -> bool:
+            sent_s = self._begin_renewal()
+            is_stored = await store.renew_with_document(
+                self._claim_id, document, ttl_s=self._ttl_s, says=self._published_status, changes_set=changes_set
+            )
+            if is_stored:
+                self._note_renewal(sent_s, self._ttl_s)
+                on_renewed()
+            return is_stored
+
+        return write
+
     async def read_loss_reason(self, changes_set: str = "") -> str:
         """Why the lease is lost, as the set reports it; empty while this run holds it.
 
@@ -128,35 +163,45 @@ class HeldLease:
         """Renew it regularly and whenever its text changes; retry if the set does not answer."""
         if self._releasing.is_set():  # it was started again after an error
             return
-        published = self._status()
-        renewed_s = time.monotonic()
+        self._published_status = self._status()
         while not self._loss_reason:
             with suppress(TimeoutError):
                 async with asyncio.timeout(min(STATUS_INTERVAL_S, self._ttl_s / RENEWALS_PER_TTL)):
                     await self._releasing.wait()
                     return
-            if self._status() != published or time.monotonic() - renewed_s >= self._ttl_s / RENEWALS_PER_TTL:
-                published = self._status()
+            is_due = time.monotonic() - self._renewed_s >= self._ttl_s / RENEWALS_PER_TTL
+            if is_due or self._status() != self._published_status:
                 with suppress(Refused, Unclear):
                     await self._renew()
-                    renewed_s = time.monotonic()
 
     async def _renew(self, changes_set: str = "") -> bool:
         """Renew it; return whether the set has stored `changes_set`, which a lost answer leaves open."""
+        sent_s = self._begin_renewal()
+        state = await self._store.renew(
+            self._claim_id, ttl_s=self._ttl_s, says=self._published_status, changes_set=changes_set
+        )
+        if state.rid != self._claim_id:
+            self._loss_reason = f"the loss of the lease: {_describe_state(state)}"
+            return False
+        self._note_renewal(sent_s, state.left_s)
+        return state.set_change is not None and state.set_change.what == changes_set
+
+    def _begin_renewal(self) -> float:
+        """Note the text and the time of a request; return that time."""
         sent_s = time.monotonic()
         if sent_s - self._sent_s > self._ttl_s:  # even if no other run took it, the checks of the plan are outdated
             self._loss_reason = "the loss of the lease: it expired while this console was suspended or blocked"
         self._sent_s = sent_s
-        state = await self._store.renew(self._claim_id, ttl_s=self._ttl_s, says=self._status(), changes_set=changes_set)
-        if state.rid != self._claim_id:
-            self._loss_reason = f"the loss of the lease: {_describe_state(state)}"
-            return False
-        self._expires_s = max(self._expires_s, self._compute_expiry_s(sent_s, state))
-        return state.set_change is not None and state.set_change.what == changes_set
+        self._published_status = self._status()
+        return sent_s
 
-    def _compute_expiry_s(self, sent_s: float, state: LeaseState) -> float:
+    def _note_renewal(self, sent_s: float, left_s: float) -> None:
+        self._renewed_s = time.monotonic()
+        self._expires_s = max(self._expires_s, self._compute_expiry_s(sent_s, left_s))
+
+    def _compute_expiry_s(self, sent_s: float, left_s: float) -> float:
         """Expiry by the monotonic clock, counted from before the request: never later than the set's own."""
-        return sent_s + state.left_s - self._ttl_s * TTL_MARGIN_FRACTION
+        return sent_s + left_s - self._ttl_s * TTL_MARGIN_FRACTION
 
 
 async def release_stale_lease(store: LeaseStore, run: str, owner: str) -> None:

@@ -1,7 +1,6 @@
 """Sends the operations of a run: the only place from which a change reaches the cluster."""
 
 import asyncio
-import time
 
 from console.base.secrets import describe_error, hide_secrets
 from console.base.values.immutable import Immutable
@@ -10,15 +9,12 @@ from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.journal import events
 from console.change.operations.pools.ended_sessions import list_ended_sessions
-from console.change.sharing.sharing import RunTakenOver
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.ports.protocols import Refused, Unclear
 
 OPERATION_TIMEOUT_S = 30.0
 """Deadline for the answer to one operation, unless its step allows more."""
-LOCK_RECHECK_AFTER_S = 1.0
-"""If the intent takes longer to write, this process may have been suspended since it checked the lock."""
 
 
 class SendResult(Immutable):
@@ -41,15 +37,13 @@ class OperationSender:
     async def send(
         self, step: int, op: Operation, description: str, timeout_s: float, *, rolls_back: bool = False
     ) -> SendResult:
-        """Check the lock, write and share the intent, send the operation, write its answer.
+        """Write and share the intent, check the lock, send the operation, write its answer.
 
         Raises LockLost or JournalError; if the lock is lost or the intent cannot be written, nothing is sent.
         """
         run = self._run
         cluster = self._cluster
-        changes_set = op.causes_election and not rolls_back  # a rollback belongs to the same change
-        await self._lock.check_held(step, changes_set=changes_set)
-        checked_s = time.monotonic()
+        await self._lock.check_known_loss(step)
         try:
             command = op.format_command(cluster.plugins)
         except Refused as refusal:
@@ -58,13 +52,9 @@ class OperationSender:
         waits_for_copy = run.plan.steps[step - 1].proof.waits_for_copy or None
         event = intent(description=description, command=command, waits_for_copy=waits_for_copy)
         await cluster.record(run, event, step=step)
-        if command and cluster.sharing:
-            try:
-                await cluster.sharing.share_run(run.id, insist=not self._lock.without_lease)
-            except RunTakenOver as takeover:
-                raise LockLost(f"the takeover by {takeover.owner}") from None
-        if time.monotonic() - checked_s > LOCK_RECHECK_AFTER_S:
-            await self._lock.check_held(step)
+        if not op.is_wait:
+            changes_set = op.causes_election and not rolls_back  # a rollback belongs to the same change
+            await self._confirm_intent(step, changes_set=changes_set)
         await run.emit(EventKind.UNDOING if rolls_back else EventKind.STEP_STARTED, step, description)
         self.has_sent_operation = True
         ended_sessions = list_ended_sessions(cluster.poller.snapshot(), op)
@@ -83,6 +73,15 @@ class OperationSender:
         message = description if answer.accepted else f"{description} failed: {answer.message}"
         await self._run.emit(EventKind.STEP_STARTED, None, f"warning: {message}")
         return answer
+
+    async def _confirm_intent(self, step: int, *, changes_set: bool) -> None:
+        """Without the lock, withdraw the intent, so that the step does not count as started. Raises LockLost."""
+        try:
+            await self._lock.share_and_check_held(step, changes_set=changes_set)
+        except LockLost as lost:
+            withdrawal = events.StepResult(answer=f"not sent: stopped by {lost}", is_withdrawn=True)
+            await self._cluster.record(self._run, withdrawal, step=step)
+            raise
 
     async def _apply(self, op: Operation, deadline_s: float) -> SendResult:
         try:

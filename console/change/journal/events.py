@@ -164,6 +164,8 @@ class StepUndo(Intent, tag="step.undo"): ...
 
 class StepResult(JournalEvent, tag="step.result"):
     answer: str = ""
+    is_withdrawn: bool | None = None
+    """The operation of the newest intent was not sent, because the run had lost the lock."""
 
     @property
     def texts(self) -> tuple[str | None, ...]:

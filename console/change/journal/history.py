@@ -103,7 +103,8 @@ def to_timeline_entries(records: Iterable[Record], cluster: str) -> Iterator[Tim
     own = [record for record in records if record.may_belong_to(cluster)]
     changes = {record.seq: change for change in list_past_changes(own) for record in change.records}
     for record in own:
-        if not isinstance(record.event, events.StepResult):  # the proof shows the effect of the operation
+        # The proof shows the effect of an operation that was sent.
+        if not isinstance(record.event, events.StepResult) or record.event.is_withdrawn:
             yield _make_entry(record, changes[record.seq])
 
 

@@ -75,9 +75,9 @@ class RunState(Immutable, kw_only=True):
         main = next((record for record in records if record.run_id and record.action), first)
         work = [record for record in records if isinstance(record.event, events.Work)]
         end = _find_end(records, work)
-        intents = [(record, record.event) for record in work if isinstance(record.event, events.Intent)]
+        intents = _list_intents(records)
         last_record, last_intent = intents[-1] if intents else (None, None)
-        results = (record for record in records if isinstance(record.event, events.StepResult))
+        results = (r for r in records if isinstance(r.event, events.StepResult) and not r.event.is_withdrawn)
         proofs = (record for record in records if isinstance(record.event, events.StepVerified))
         impacts = (r.event.client_impact for r in reversed(records) if isinstance(r.event, events.PlanFinished))
         runbook_name = first.event.name if isinstance(first.event, events.RunbookBegan) else ""
@@ -193,6 +193,18 @@ class RunState(Immutable, kw_only=True):
         last = f"; last started: {self.last_step_description} ({answer})" if self.last_step_description else ""
         undoing = "during its rollback, " if isinstance(self.last_intent, events.StepUndo) else ""
         return f"{prefix}, unfinished {undoing}{when}{last}"
+
+
+def _list_intents(records: Iterable[Record]) -> list[tuple[Record, events.Intent]]:
+    """The intents of one run, without those that it has withdrawn."""
+    intents: list[tuple[Record, events.Intent]] = []
+    for record in records:
+        has_intent = bool(intents) and intents[-1][0].step == record.step  # its record may be damaged
+        if isinstance(record.event, events.Intent):
+            intents.append((record, record.event))
+        elif isinstance(record.event, events.StepResult) and record.event.is_withdrawn and has_intent:
+            intents.pop()
+    return intents
 
 
 def _find_end(records: Sequence[Record], work: Sequence[Record]) -> Record | None:

@@ -6,8 +6,8 @@ The journal is written first. If the replica set does not answer, the run contin
 import asyncio
 import sqlite3
 import time
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 
 from msgspec.structs import replace
 
@@ -22,7 +22,7 @@ from console.change.sharing.outbox import Outbox
 from console.change.sharing.work import make_shared_run
 from console.config.clusterfile import ClusterFile
 from console.ports.protocols import Refused, Unclear
-from console.watch.team.board import REFRESH_TIMEOUT_S, TeamBoard
+from console.watch.team.board import REFRESH_TIMEOUT_S, DocumentWriter, TeamBoard
 from console.watch.team.summaries import ClusterFileSummary, SharedRun
 
 SYNC_INTERVAL_S = 1.0
@@ -60,6 +60,7 @@ class RunSharing:
         """Runs that have started or ended since the last attempt."""
         self._noted_takeovers: set[tuple[str, int]] = set()
         self._shared_file: tuple[ClusterFile, float] | None = None
+        self._next_writer: DocumentWriter | None = None
         self._tasks = TaskOwner()
         self._timer: asyncio.TimerHandle | None = None
         board.journal_id = outbox.journal_id
@@ -89,6 +90,15 @@ class RunSharing:
             await self.sync()
         if work := self.find_takeover(run):
             raise RunTakenOver(work)
+
+    @contextmanager
+    def write_next_with(self, writer: DocumentWriter | None) -> Iterator[None]:
+        """Within this block, the next write of a run goes through this function. A second attempt does not."""
+        self._next_writer = writer
+        try:
+            yield
+        finally:
+            self._next_writer = None
 
     def find_takeover(self, run: str) -> SharedRun | None:
         """This run, or its runbook, as a colleague has continued it; None while it belongs to this journal."""
@@ -188,7 +198,9 @@ class RunSharing:
             work = replace(
                 work, heartbeat_ttl_s=running_for_s, former_journal_ids=old.former_journal_ids if old else ()
             )
-            if await self.board.write(work, entry, content):
+            writer = self._next_writer
+            self._next_writer = None
+            if await self.board.write(work, entry, content, writer):
                 return not work.is_unfinished
             await self.board.read(fully=True)
         raise Refused("other consoles keep writing the same document")

@@ -16,6 +16,7 @@ from console.ports.protocols import (
     LeaseState,
     LeaseStore,
     PriorityHoldStore,
+    RenewsWithDocument,
     SharedDocument,
     SharedDocumentStore,
 )
@@ -276,3 +277,24 @@ async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(sub
         expect(is_kept, f"expected the accepted summary with the first content, got {stored}")
         listed = [replace(item, age_s=0.0) for item in await stores[0].list_documents(max_age_s=600)]
         expect(replace(winner, content=None) in listed, "expected the document in the list, without its content")
+
+
+@LEASE_SUITE.register_behaviour(needs=(SharedDocumentStore, RenewsWithDocument), changes=True)
+async def a_renewal_with_a_document_succeeds_only_if_both_are_stored(subject: LeaseFixture) -> None:
+    store = cast(RenewsWithDocument, subject.tested_plugin)
+    other = cast(SharedDocumentStore, subject.other_store)
+    old = await other.read_document("trial")
+    document = SharedDocument(key="trial", revision=old.revision + 1 if old else 1, summary="$both")
+    await subject.tested_plugin.acquire(make_claim("r1"))
+    is_stored = await store.renew_with_document("r1", document, ttl_s=90, says="$on", changes_set="step-down db1")
+    expect(is_stored, "expected True for the holder and the next revision")
+    state = await subject.other_store.acquire(make_claim("r2", "bbbb"))
+    renewal = state.holder and state.holder.says, state.set_change and state.set_change.what, state.left_s > 30
+    expect_equal(renewal, ("$on", "step-down db1", True))
+    stored = await other.read_document("trial")
+    expect_equal(stored and stored.summary, "$both")
+    is_stored = await store.renew_with_document("r1", document, ttl_s=30, says="on")
+    expect(not is_stored, "expected False for a revision that is already stored")
+    newer = replace(document, revision=document.revision + 1)
+    is_stored = await store.renew_with_document("r2", newer, ttl_s=30, says="on")
+    expect(not is_stored, "expected False for a request that does not hold the lease")

@@ -145,3 +145,16 @@ class SharedDocumentStore(Protocol):
 
     async def write_document(self, document: SharedDocument) -> bool:
         """Store it atomically if it has the next revision, or else return False. Raises Refused or Unclear."""
+
+
+@runtime_checkable
+class RenewsWithDocument(Protocol):
+    """A `SharedDocumentStore` that saves a round trip before each operation of a run."""
+
+    async def renew_with_document(
+        self, rid: str, document: SharedDocument, *, ttl_s: float, says: str, changes_set: str = ""
+    ) -> bool:
+        """Do `renew` and `write_document` with one request, and return whether both are stored.
+
+        After False, one of them may be stored. Raises Refused or Unclear.
+        """

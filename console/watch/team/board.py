@@ -6,7 +6,7 @@ Their number is fixed, because the operator's role cannot delete them: a new one
 import asyncio
 import os
 import time
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Literal
@@ -47,6 +47,9 @@ MAX_READ_AGE_S = 30.0
 """Longer than two pauses of an idle console, with their reads."""
 INCREMENTAL_READ_OVERLAP_S = 15.0
 """Between full reads, only new writes are read; a write is visible only after a majority has it."""
+
+DocumentWriter = Callable[[SharedDocument], Awaitable[bool]]
+"""Takes the place of `write_document`. After False, the document may be stored all the same."""
 
 
 class BoardEntry(Immutable):
@@ -226,7 +229,11 @@ class TeamBoard:
             self.problem = describe_timeout(REFRESH_TIMEOUT_S)
 
     async def write(
-        self, summary: DocumentSummary, previous: BoardEntry | None, content: bytes | None = None
+        self,
+        summary: DocumentSummary,
+        previous: BoardEntry | None,
+        content: bytes | None = None,
+        writer: DocumentWriter | None = None,
     ) -> BoardEntry | None:
         """Replace a document, or add one; None if another console was faster. Raises Refused or Unclear."""
         async with self._lock:
@@ -234,7 +241,8 @@ class TeamBoard:
                 return None
             key, revision = (previous.key, previous.revision) if previous else self._choose_place(summary)
             document = SharedDocument(key=key, revision=revision + 1, summary=encode_summary(summary), content=content)
-            if not await self.store.write_document(document):
+            write_document = writer or self.store.write_document
+            if not await write_document(document):
                 return None
             self._entries = {**self._entries, key: BoardEntry(key, document.revision, time.monotonic(), summary)}
             self.on_pool_changes(find_pool_changes(self.list_runs()))
