@@ -22,11 +22,14 @@ MAX_WAIT_S = 30.0
 
 async def describe_failed_return(plan: Plan, cluster: LiveCluster) -> str:
     """Why the server gets no requests in any backend; empty if it can, or if the plan leaves it out of service."""
-    server = cluster.poller.snapshot().find_app_server(plan.target)
-    if server is None or plan.effect not in (Effect.READY, Effect.START):
+    if plan.effect not in (Effect.READY, Effect.START):
         return ""
-    if missing := _describe_missing_slot(plan, cluster.poller.snapshot()):
+    snapshot = cluster.poller.snapshot()
+    if missing := _describe_missing_slot(plan, snapshot):  # also that of another server of the target's service
         return missing
+    server = snapshot.find_app_server(plan.target)
+    if server is None:
+        return ""
     is_returned = plan.hold is not None and any(step.op.new_admin_state for step in plan.steps)
     if not is_returned and server.admin_states != {Admin.READY}:
         return ""
