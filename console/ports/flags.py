@@ -36,6 +36,8 @@ class LoggedRequests(Immutable, kw_only=True):
     """The requests with SERIES_PROBE_AGENT."""
     has_http2: bool = False
     """The log shows a request with HTTP/2, also one from before the count."""
+    sharing_problem: str = ""
+    """Why `request_count` includes the requests of other sites; empty if it does not. Silence is still a proof."""
     problem: str = ""
     """Why nothing was counted; empty if the numbers are valid."""
 

@@ -77,6 +77,8 @@ class Context:
     """Only for the plugin of `[shell]`, if the operator was asked."""
     virtual_addresses: tuple[str, ...] = ()
     """Those of the load balancers; only for the plugin of `[shell]`."""
+    site_names: tuple[str, ...] = ()
+    """The host names that the probes ask for."""
 
     @property
     def tunnel(self) -> Tunnel | None:

@@ -12,8 +12,9 @@ from plugins._shared.host.output import override_output_limit
 from plugins._shared.host.program_tests import find_program
 from plugins._shared.host.programs import APACHE, NGINX, Program
 from plugins._shared.host.services import Service
+from plugins._shared.web_servers.nginx_statements import ParseError
 from plugins.nginx.errors import explain_failed_dump
-from plugins.nginx.upstreams import ParseError, split_config_dump
+from plugins.nginx.upstreams import split_config_dump
 from plugins.systemd import configuration_check as units
 from plugins.systemd.loaded_files import read_matching_lines, search_files
 

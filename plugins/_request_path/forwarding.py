@@ -6,7 +6,7 @@ from posixpath import normpath
 
 from console import api
 from console.internal_api import join_address
-from plugins.nginx.blocks import Block, Pass, list_blocks, list_passes
+from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, list_passes
 
 DEFAULT_PORT = 80
 PORT_BY_SCHEME = {"https": 443, "wss": 443, "grpcs": 443, "ajp": 8009, "fcgi": 8000}

@@ -4,16 +4,15 @@ Each address takes the first virtual host with this name or alias, else its firs
 files of the main server. A module that `<IfModule>` asks for counts as loaded; other conditions are not evaluated.
 """
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatch
 from itertools import zip_longest
-from pathlib import PurePosixPath
 from posixpath import join
 
 from console import api
 from plugins._shared.host.certificates import CertificateReader
+from plugins._shared.web_servers.apache_lines import expand_includes
 from plugins.nginx.certificates import Address
 
 SETTINGS = (
@@ -22,7 +21,6 @@ SETTINGS = (
 )
 LINE_PATTERN = rf"^\s*(</?(virtualhost|if|macro)|include|{'|'.join(SETTINGS)})"
 """For grep. Other lines may have secrets, and stay on the host."""
-WORD_PATTERN = re.compile(r""""([^"]*)"|'([^']*)'|([^\s>]+)""")
 Host = dict[str, list[str]]
 """The values of each setting of a virtual host."""
 
@@ -92,7 +90,7 @@ class ApacheCertificates:
 
     def _list_unconditional_lines(self) -> Iterator[list[str]]:
         are_known: list[bool] = []
-        for directive, *values in self._expand(next(iter(self._texts)), ()):
+        for directive, *values in expand_includes(self._texts, self._root):
             if directive.startswith(("<if", "<macro")):
                 are_known.append(directive == "<ifmodule" and "!" not in "".join(values))
             elif directive.startswith(("</if", "</macro")):
@@ -101,18 +99,6 @@ class ApacheCertificates:
                 yield [directive, *values]
             else:
                 raise api.Refused("the certificate of Apache depends on a condition, a variable or a continued line")
-
-    def _expand(self, file: str, parents: Sequence[str]) -> Iterator[list[str]]:
-        """The words of each line, with those of included files and folders in their place."""
-        for line in self._texts[file].splitlines():
-            directive, *values = map("".join, WORD_PATTERN.findall(line))
-            if directive.lower() not in ("include", "includeoptional") or not values or "$" in values[0]:
-                yield [directive.lower(), *values]
-                continue
-            for other in sorted(self._texts.keys() - {file, *parents}):
-                path = PurePosixPath(other)
-                if any(each.match(join(self._root, values[0])) for each in (path, *path.parents)):
-                    yield from self._expand(other, (*parents, file))
 
 
 def _has_tls(host: Host) -> bool:

@@ -5,8 +5,8 @@ from contextlib import contextmanager
 
 from console import api
 from plugins._shared.host.certificates import CertificateReader
+from plugins._shared.web_servers.nginx_statements import ParseError
 from plugins.nginx.certificates import list_certificate_permissions, read_offered_certificates
-from plugins.nginx.upstreams import ParseError
 
 LINE_PATTERN = "^"
 """For grep. A directive can have several lines, so all are needed."""

@@ -134,7 +134,7 @@ def _make_servers(settings: FlagSettings, context: api.Context, client: HealthCh
     for node in (node for node in context.lines if "app" in node.roles and not node.spare):
         node_context = api.Context(name=node.name, shells=context.shells, hosts=context.hosts)
         commands = make_node_runner(node_context, settings.deadline_s, sudo=settings.sudo)
-        servers[node.name] = FlaggedServer(node, settings, commands, client)
+        servers[node.name] = FlaggedServer(node, settings, commands, client, context.site_names)
         owner = owner_by_flag.setdefault((node.machine_name, servers[node.name].flag.path), node.name)
         if owner != node.name:
             raise ValueError(

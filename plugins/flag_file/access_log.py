@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from console.internal_api import COUNTED_PROBE_AGENT, SERIES_PROBE_AGENT, LoggedRequests
 from plugins._logs.clients.access_log import AccessLog
+from plugins._logs.sites.sharing import Sharing
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import reject_malformed
 from plugins._shared.host.scripts import load_script
@@ -35,9 +36,10 @@ class LogCounter:
     async def read(self) -> LoggedRequests:
         try:
             self._reading_command = self._reading_command or await self._log.find_reading_command()
+            sharing = await self._log.read_sharing()
             self._sent_s.append(time.monotonic())
             await self._send_mark(f"{self._mark}{len(self._sent_s)}")
-            numbers = await self._count()
+            numbers = await self._count(sharing)
         except ReadError as problem:
             return LoggedRequests(problem=str(problem))
         quiet_mark, last_mark, requests, failed_checks, passed_checks, self.earlier_check_count, series, http2 = numbers
@@ -51,12 +53,13 @@ class LogCounter:
             passed_check_count=passed_checks,
             series_count=series,
             has_http2=bool(http2),
+            sharing_problem=sharing.problem,
         )
 
-    async def _count(self) -> list[int]:
+    async def _count(self, sharing: Sharing) -> list[int]:
         """The numbers that count_requests.sh prints. Raises ReadError."""
         log = self._log
-        script = f"{shlex.join(self._reading_command)} | {COUNT_SCRIPT}"
+        script = f"{sharing.add_filter(shlex.join(self._reading_command), log.check_path)} | {COUNT_SCRIPT}"
         arguments = (self._mark, log.check_path, COUNTED_PROBE_AGENT, SERIES_PROBE_AGENT, *log.ignored_texts)
         calls_sudo = self._reading_command[0] == "sudo"
         result = await log.commands.run(("sh", "-c", script, "sh", *arguments), calls_sudo=calls_sudo)

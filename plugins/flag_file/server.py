@@ -1,5 +1,7 @@
 """One application server: its flag, the checked URL, its access log and its status page."""
 
+from collections.abc import Sequence
+
 from console import api
 from console.internal_api import CheckAnswer, RequestsInFlight
 from plugins._logs.clients.access_log import AccessLog
@@ -18,12 +20,18 @@ class FlaggedServer:
     """Creating one raises ValueError if its name does not fit into a path."""
 
     def __init__(
-        self, node: api.NodeLine, settings: FlagSettings, commands: CommandRunner, client: HealthCheckClient
+        self,
+        node: api.NodeLine,
+        settings: FlagSettings,
+        commands: CommandRunner,
+        client: HealthCheckClient,
+        site_names: Sequence[str],
     ) -> None:
         self.node = node
         self.commands = commands
         self.flag = Flag(commands, fill_in_node(settings.flag, node.name))
-        self.log = AccessLog(commands, fill_in_node(settings.access_log, node.name), settings.path, settings.ignore)
+        log_path = fill_in_node(settings.access_log, node.name)
+        self.log = AccessLog(commands, log_path, settings.path, settings.ignore, (*site_names, settings.host))
         self._settings = settings
         self._client = client
         self._port = settings.port or node.port

@@ -59,6 +59,9 @@ async def verify_access_log(server: FlaggedServer) -> api.Verification:
         logged = await api.wait_until(counter.read, LOG_DELAY_S, holds=lambda result: not result.problem)
     if logged.problem:
         return api.Verification(None, f"new requests will not be measured: {logged.problem}", LOG_FIX)
+    if logged.sharing_problem:
+        fix = "Give the application a log of its own"
+        return api.Verification(None, f"clients will not be measured: {logged.sharing_problem}", fix)
     answers = ServerCounter(server.log)
     await answers.read()
     if answers.problem:

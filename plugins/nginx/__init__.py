@@ -294,7 +294,7 @@ def _make_access_logs(settings: Nginx.Settings, context: api.Context) -> dict[st
             raise ValueError(f"access_log: {owner} and {node.name} would share one file; put {{node}} into its name")
         node_context = api.Context(name=node.name, shells=context.shells, hosts=context.hosts)
         commands = make_node_runner(node_context, settings.deadline_s, sudo=settings.sudo)
-        logs[node.name] = AccessLog(commands, path, "", settings.ignore)
+        logs[node.name] = AccessLog(commands, path, "", settings.ignore, context.site_names)
     return logs
 
 

@@ -15,8 +15,8 @@ lazy from cryptography.hazmat.primitives.serialization import load_der_public_ke
 
 from console import api
 from plugins._shared.host.certificates import CertificateReader, PublicKey
+from plugins._shared.web_servers.nginx_blocks import Block, list_blocks
 
-from .blocks import Block, list_blocks
 from .upstreams import DEFAULT_PORT
 
 Address = tuple[str, int | None]

@@ -20,11 +20,12 @@ from plugins._shared.host.output import TRUNCATION_MARK, get_first_line, overrid
 from plugins._shared.host.processes import ProcessListError
 from plugins._shared.host.sudo import DENIAL_PATTERN, PASSWORD_FIX, SudoCommand, escape_regex
 from plugins._shared.host.textfile import TextFile
+from plugins._shared.web_servers.nginx_statements import ParseError
 
 from .errors import describe_error, explain_failed_dump
 from .process import CLOCK_TOLERANCE_S, NginxProcesses, read_processes
 from .routing import Routing, parse_routing
-from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_config_dump
+from .upstreams import ServerLine, Upstream, parse_upstreams, split_config_dump
 
 REREAD_INTERVAL_S = 30.0
 """Seconds after which it is read again even if no known file changed, because a file may have been added."""

@@ -19,19 +19,10 @@ from console.api import (
     split,
 )
 from console.internal_api import is_loopback
+from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, list_passes
+from plugins._shared.web_servers.nginx_statements import MAX_INCLUDE_DEPTH, ParseError, parse_statements
 
-from .blocks import Block, Pass, list_blocks, list_passes
-from .upstreams import (
-    DEFAULT_PORT,
-    HTTPS_PORT,
-    MAX_INCLUDE_DEPTH,
-    ParseError,
-    ServerLine,
-    Upstream,
-    check_syntax,
-    parse_statements,
-    parse_upstreams,
-)
+from .upstreams import DEFAULT_PORT, HTTPS_PORT, ServerLine, Upstream, check_syntax, parse_upstreams
 
 EXACT_SERVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
 """Not `_`, a wildcard, a regular expression or a variable."""

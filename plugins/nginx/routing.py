@@ -5,8 +5,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from console.api import Bypass, Immutable, Layout, node_at, split
+from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, list_passes
 
-from .blocks import Block, Pass, list_blocks, list_passes
 from .upstreams import DEFAULT_PORT, HTTPS_PORT, Upstream
 
 RELEVANT_FILE_PATTERN = re.compile(

@@ -1,16 +1,23 @@
 """The upstream blocks of nginx's configuration, with the position of each server line in its file."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import PurePosixPath
 
 import msgspec
 
 from console.api import Admin, Immutable, parse_digits
+from plugins._shared.web_servers.nginx_statements import (
+    MAX_INCLUDE_DEPTH,
+    SPACE_OR_COMMENT_PATTERN,
+    ParseError,
+    Statement,
+    Token,
+    parse_statements,
+)
 
 DUMP_FILE_HEADER_PREFIX = "# configuration file "
 """Begins the line that `nginx -T` writes before each file."""
-MAX_INCLUDE_DEPTH = 10
 HASH_DIRECTIVES = frozenset({"ip_hash", "hash"})
 """Directives that choose a client's server by a hash, and move the client when that server is drained."""
 STICKY_DIRECTIVES = HASH_DIRECTIVES | {"sticky"}
@@ -22,39 +29,6 @@ HTTPS_PORT = 443
 DEFAULT_FAIL_TIMEOUT = "10s"
 TIME_PART_PATTERN = re.compile(r"([0-9]{1,19})([yMwdhms]?)")
 SECONDS_PER_UNIT = {"y": 365 * 86400, "M": 30 * 86400, "w": 7 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1, "": 1}
-SPACE_OR_COMMENT_PATTERN = re.compile(r"\s+|#.*")
-"""White space or a comment."""
-LUA_TOKEN_PATTERN = re.compile(
-    r"""--\[\[.*?\]\]|--[^\n]*|\[\[.*?\]\]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{}]""", re.DOTALL
-)
-"""Comments, strings and braces of Lua."""
-
-Token = tuple[str, int, int]
-"""A word, and its start and end in the file."""
-
-
-class ParseError(Exception):
-    """Invalid nginx configuration; the message has the position."""
-
-
-class Statement(Immutable):
-    """A directive, or the end of a block."""
-
-    words: tuple[Token, ...]
-    end_offset: int
-    """The position after its terminator."""
-    terminator: str
-    """`;`, `{` or `}`."""
-
-    @property
-    def name(self) -> str:
-        """The directive; empty for the end of a block."""
-        return self.words[0][0] if self.words else ""
-
-    @property
-    def include_pattern(self) -> str:
-        """The files that an `include` names; empty for any other directive."""
-        return self.words[1][0] if self.name == "include" and len(self.words) > 1 else ""
 
 
 class ServerLine(Immutable):
@@ -205,26 +179,6 @@ def _apply_directive(upstream: Upstream, file: str, statement: Statement) -> Non
             upstream.has_consistent_hash = statement.words[-1][0] == "consistent"
 
 
-def parse_statements(file: str, text: str) -> Iterator[Statement]:
-    """Every directive and every end of a block. Raises ParseError."""
-    words: list[Token] = []
-    pos = 0
-    while pos < len(text):
-        if blank := SPACE_OR_COMMENT_PATTERN.match(text, pos):
-            pos = blank.end()
-            continue
-        if text[pos] not in ";{}":
-            word, end = _read_word(file, text, pos)
-            words.append((word, pos, end))
-            pos = end
-            continue
-        pos += 1
-        yield Statement(tuple(words), pos, text[pos - 1])
-        if text[pos - 1] == "{" and words and words[0][0].endswith("_by_lua_block"):
-            pos = _find_lua_end(text, pos)  # code in another language; only its braces are parsed
-        words = []
-
-
 def check_syntax(file: str, text: str) -> None:
     """Raises ParseError where nginx rejects the file and servers would be overlooked, as in a template."""
 
@@ -249,33 +203,3 @@ def check_syntax(file: str, text: str) -> None:
         raise make_error(blocks[-1].end_offset, "the block is not closed")
     if SPACE_OR_COMMENT_PATTERN.sub("", text[end_offset:]):
         raise make_error(len(text.rstrip()), "the last directive has no `;`")
-
-
-def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:
-    start = pos
-    quote = text[pos] if text[pos] in "'\"" else ""
-    pos += bool(quote)
-    while pos < len(text):
-        char = text[pos]
-        if char == "\\":
-            pos += 1
-        elif quote and char == quote:
-            return text[start + 1 : pos], pos + 1
-        elif char == "$" and text[pos + 1 : pos + 2] == "{":
-            pos = max(pos, text.find("}", pos))
-        elif not quote and (char.isspace() or char in ";{"):
-            return text[start:pos], pos
-        pos += 1
-    if quote:
-        raise ParseError(f"{file}: unclosed quote in line {text.count(chr(10), 0, start) + 1}")
-    return text[start:], len(text)
-
-
-def _find_lua_end(text: str, pos: int) -> int:
-    """The position of the brace that ends a block of Lua, whose strings and comments may contain braces."""
-    level = 1
-    for match in LUA_TOKEN_PATTERN.finditer(text, pos):
-        level += {"{": 1, "}": -1}.get(match[0], 0)
-        if not level:
-            return match.start()
-    return len(text)

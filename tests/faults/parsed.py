@@ -28,13 +28,13 @@ from console.tui.themes import SAVED_THEMES_FILE as THEMES
 from console.tui.themes import ThemeLibrary, read_saved_theme
 from plugins._shared.host.sudo import needs_password
 from plugins._shared.http.settings import RequestError
+from plugins._shared.web_servers.nginx_statements import ParseError as NginxError
 from plugins.haproxy.answers import ParseError
 from plugins.haproxy.discovery import ConfigReader as WrittenHAProxy
 from plugins.mongodb import uri
 from plugins.mongodb.lease_documents import parse_approval, parse_freeze, parse_hold, parse_lease
 from plugins.mongodb.log import parse_log_line
 from plugins.nginx.discovery import ConfigReader as WrittenNginx
-from plugins.nginx.upstreams import ParseError as NginxError
 from plugins.ssh import known_hosts
 from plugins.ssh.known_hosts import KnownKeys, add_revoked_keys
 from tests.contract.fake_vendors.dataplane import DataPlane

@@ -42,6 +42,7 @@ from console.watch.instances.plugin_instances import PluginInstances
 RULES: tuple[Rule, ...] = (
     outside_balancers.warn_of_unlisted_holder,
     outside_balancers.warn_of_remaining_requests,
+    outside_balancers.warn_of_unseen_clients,
     hosts.check_hosts_of_steps,
     start_at_boot.check_start_at_boot,
     running_syncs.check_running_syncs,

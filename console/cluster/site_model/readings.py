@@ -197,7 +197,7 @@ def _read_server(snapshot: Snapshot, server: AppServer) -> Reading:
     if server.health is Health.UP and server.has_flag and not server.known_pool_entries:
         return PROBABLY_WORKING  # its unread flag may keep its clients away
     failing_backends = list_failing_backends(server)
-    if server.has_no_clients and not failing_backends:
+    if (server.has_no_clients or server.unseen_clients_reason) and not failing_backends:
         return PROBABLY_WORKING  # its load balancer may not use it, even if the others are lost
     if server.health is Health.UP and not failing_backends:
         return WORKING

@@ -100,6 +100,8 @@ class PoolMember(Immutable, kw_only=True):
     """Set by the console: it is not ready, and its counter has just shown a new request."""
     has_no_clients: bool = False
     """The server should get clients, but its access log shows none, while that of a peer does."""
+    unseen_clients_reason: str = ""
+    """Why its access log cannot show whether it gets clients, while that of a peer shows some; empty: no doubt."""
     checked: bool = True
     """A health check is configured for this server."""
     can_be_checked: bool = True
@@ -390,6 +392,12 @@ class AppServer(Immutable, kw_only=True):
     def has_no_clients(self) -> bool:
         """Whether it seems to be in service, but its load balancer sends the clients only to its peers."""
         return self.health is Health.UP and any(entry.serving and entry.has_no_clients for entry in self.entries)
+
+    @property
+    def unseen_clients_reason(self) -> str:
+        """Why it is unknown whether this server in service gets clients, as its peers do; empty: no doubt."""
+        reasons = (entry.unseen_clients_reason for entry in self.entries if entry.serving)
+        return next(filter(None, reasons), "") if self.health is Health.UP else ""
 
     @property
     def has_flag(self) -> bool:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from functools import cache, partial
 from typing import Any, Self
+from urllib.parse import urlsplit
 
 from msgspec import field
 
@@ -165,6 +166,7 @@ class PluginFactory:
             hosts=hosts,
             sudo_passwords=get_sudo_passwords(file.path) if port == "shell" else None,
             virtual_addresses=_list_virtual_addresses(file) if port == "shell" else (),
+            site_names=tuple(filter(None, map(_find_site_name, file.table.probes))),
         )
 
     def _decode_secret(self, kind: type, value: object) -> Secret:
@@ -348,6 +350,14 @@ async def _close(*ports: object) -> None:
             task.cancel()
         if pending:
             await asyncio.wait(pending, timeout=CANCEL_INTERVAL_S)  # not longer: a plugin may never end
+
+
+def _find_site_name(probe: Mapping[str, Any]) -> str:
+    """Empty for an invalid URL, which the plugin of the probe reports."""
+    try:
+        return urlsplit(f"//{probe['host']}" if probe.get("host") else str(probe.get("url"))).hostname or ""
+    except ValueError:
+        return ""
 
 
 def _list_virtual_addresses(file: ClusterFile) -> tuple[str, ...]:

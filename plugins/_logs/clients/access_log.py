@@ -1,5 +1,7 @@
 """One access log, and how this user can read it."""
 
+import math
+import time
 from collections.abc import Sequence
 
 from console import api
@@ -7,23 +9,44 @@ from plugins._logs.file_reads import make_tail_argv
 from plugins._logs.files import FileSource
 from plugins._logs.host import ROLES_FIX, LogHost
 from plugins._logs.permissions import list_file_permissions
+from plugins._logs.sites.configurations import read_virtual_hosts
+from plugins._logs.sites.sharing import OTHER_SITE_MARK, Sharing, judge_sharing
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.file_owners import PathOwner
 from plugins._shared.host.node_commands import CommandRunner
 
 NO_LOG_PROBLEM = "`access_log` is not set"
+SHARING_MAX_AGE_S = 60.0
 
 
 class AccessLog:
     """The file of one server. Its lines never leave the host, because they may have secrets."""
 
-    def __init__(self, commands: CommandRunner, path: str, check_path: str, ignored_texts: Sequence[str]) -> None:
+    def __init__(
+        self,
+        commands: CommandRunner,
+        path: str,
+        check_path: str,
+        ignored_texts: Sequence[str],
+        site_names: Sequence[str] = (),
+    ) -> None:
         self.commands = commands
         self.path = path
         self.check_path = check_path
         """The path of the load balancer's health check; empty if it has none."""
-        self.ignored_texts = ignored_texts
+        self.ignored_texts = (*ignored_texts, OTHER_SITE_MARK)
         """A line with one of these is not that of a client."""
+        self._site_names = site_names
+        self._sharing = Sharing()
+        self._sharing_read_s = -math.inf
+
+    async def read_sharing(self) -> Sharing:
+        """Whether other sites write into it, by the configuration of the web server. Raises ReadError."""
+        if time.monotonic() - self._sharing_read_s > SHARING_MAX_AGE_S:
+            hosts = await read_virtual_hosts(self.commands, self.path)
+            self._sharing = judge_sharing(hosts, self.path, self._site_names, self.ignored_texts)
+            self._sharing_read_s = time.monotonic()
+        return self._sharing
 
     async def find_reading_command(self) -> Sequence[str]:
         """The command that `logs` uses, so that the same rule for sudo allows it. Raises ReadError."""

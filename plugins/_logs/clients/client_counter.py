@@ -3,6 +3,9 @@
 1. A log does not say which backend has sent a request, so a server is counted in its first one.
 2. A server has no clients if neither a client nor a probe has reached it, while a peer without a higher weight has
    answered clients in MIN_PEER_SECONDS seconds. Requests would not do, because one page sends dozens to one server.
+   A buffered log shows this for the time up to its newest line.
+3. Otherwise, a server whose log is not counted may have no clients while a peer has some. Only a line of a client or a
+   probe that is as recent as those of a counted log ends this doubt.
 
 Example: the owner of the load balancer has disabled app3. Its log has only health checks, while app2 gets a request
 each second. After ten seconds, app3 has no clients.
@@ -20,7 +23,7 @@ from msgspec.structs import replace
 from console import api
 
 from .access_log import NO_LOG_PROBLEM, AccessLog
-from .server_counter import UNREAD_PROBLEM, ServerCounter
+from .server_counter import MAX_SILENCE_S, UNREAD_PROBLEM, ServerCounter
 
 READ_INTERVAL_S = 0.85
 """A little shorter than the usual interval of the polls."""
@@ -59,7 +62,7 @@ class ClientCounter:
         self._ready_since_s: dict[str, float] = {}
 
     async def add_counters(self, view: api.BalancerView, uneven_backends: Collection[str] = ()) -> api.BalancerView:
-        """The view with the counters. Rule 2 does not apply in `uneven_backends`."""
+        """The view with the counters. Rules 2 and 3 do not apply in `uneven_backends`."""
         if not self._counters:
             return replace(view, facts=replace(view.facts, log_problem=NO_LOG_PROBLEM))
         first_entries = {entry.server: entry for entry in reversed(view.servers)}
@@ -145,19 +148,41 @@ class ClientCounter:
         """Why the clients that this entry should get are not counted; empty if they are."""
         if entry.admin is not api.Admin.READY or entry.backup or self._find_counter(entry):
             return ""
+        return f"{entry.server}: {self._get_problem(entry)}"
+
+    def _get_problem(self, entry: api.PoolMember) -> str:
         counter = self._counters.get(entry.server)
-        return f"{entry.server}: {counter.problem if counter else 'it is no application server with a shell'}"
+        return counter.problem if counter else "it is no application server with a shell"
 
     def _add_to_entry(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> api.PoolMember:
-        counter = self._find_counter(entry)
-        if counter is None:
+        entry = replace(entry, has_no_clients=self._has_no_clients(entry, pool))
+        if counter := self._find_counter(entry):
+            return replace(entry, **_make_counters(counter.totals))
+        if entry.has_no_clients or not self._may_have_no_clients(entry, pool):
             return entry
+        return replace(entry, unseen_clients_reason=self._get_problem(entry))
+
+    def _has_no_clients(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> bool:
+        """Rule 2."""
+        counter = self._counters.get(entry.server)
+        if counter is None or entry.backup or (counter.problem and not counter.is_late):
+            return False
         since_s = max(counter.unreached_since_s, self._ready_since_s[entry.server])
+        if counter.is_late:  # it may have returned from a drain since its newest line
+            since_s = max(since_s, counter.failed_check_s)
         peers = (self._counters.get(other.server) for other in pool if other.weight <= entry.weight)
         seconds = (peer.count_client_seconds(since_s, counter.complete_until_s) for peer in peers if peer)
-        is_due = not entry.backup and counter.complete_until_s - since_s > MIN_PEER_SECONDS - 1
-        has_no_clients = is_due and any(count >= MIN_PEER_SECONDS for count in seconds)
-        return replace(entry, has_no_clients=has_no_clients, **_make_counters(counter.totals))
+        is_due = counter.complete_until_s - since_s > MIN_PEER_SECONDS - 1
+        return is_due and any(count >= MIN_PEER_SECONDS for count in seconds)
+
+    def _may_have_no_clients(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> bool:
+        """Rule 3."""
+        counter = self._counters.get(entry.server)
+        since_s = max(time.monotonic() - MAX_SILENCE_S, self._ready_since_s[entry.server])
+        if entry.admin is not api.Admin.READY or entry.backup or (counter and counter.reached_s > since_s):
+            return False
+        peers = (self._counters.get(other.server) for other in pool if other.server != entry.server)
+        return any(peer.count_client_seconds(-math.inf, math.inf) for peer in peers if peer)
 
     def _make_route(self, backend: str, pool: Sequence[api.PoolMember]) -> api.BalancerRoute | None:
         """The backend; None without any log. If one is missing, its errors count, but its successes prove nothing."""

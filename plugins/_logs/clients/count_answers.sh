@@ -34,6 +34,7 @@ NF < 7 || $3 !~ /^ [1-5][0-9][0-9] / || !match($1, /\[[0-3][0-9]\/...\/[0-9:]+ [
     if (!known++) first = time
     if (time > newest) newest = time
     is_counted = is_client()
+    if (!is_counted && $3 ~ /^ 5/ && check != "" && index($2, " " check) && $0 !~ /"watchkeeper/) failed_check = time
     if (time > reached && (is_counted || index($0, probe))) reached = time
 }
 is_counted {
@@ -41,7 +42,7 @@ is_counted {
     if ($3 ~ /^ 499/) abandoned++; else classes[substr($3, 2, 1)]++
 }
 END {
-    printf "%.0f %d %d %.0f %.0f %.0f ", now, known, unknown, first, newest, reached
+    printf "%.0f %d %d %.0f %.0f %.0f %.0f ", now, known, unknown, first, newest, reached, failed_check
     print classes[1] + classes[2], classes[3] + 0, classes[4] + 0, classes[5] + 0, abandoned + 0
     for (each in client_times) if (now - each < 120) printf "%s ", each
     print ""

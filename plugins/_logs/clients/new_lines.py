@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from console import api
 from console.internal_api import COUNTED_PROBE_AGENT
+from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import reject_malformed
 from plugins._shared.host.scripts import load_script
 
@@ -28,6 +29,8 @@ class NewLines(NamedTuple):
     newest_time: int
     reached_time: int
     """Of the newest request of a client or a probe; both come through the load balancer."""
+    failed_check_time: int
+    """Of the newest health check of the load balancer that has failed."""
     served: int
     """This count and the following ones are those of clients."""
     redirected: int
@@ -74,10 +77,13 @@ class NewLineReader:
 
     async def _count(self) -> NewLines:
         log = self._log
+        sharing = await log.read_sharing()
+        if sharing.problem:
+            raise ReadError(sharing.problem)
         reader = shlex.join(("read_by_size", log.path, str(MAX_BYTES_PER_READ), self._position))
         if self.uses_sudo:
             reader = f"{shlex.join(self._reading_command)} | skip_by_time {shlex.quote(self._position)}"
-        script = f"export LC_ALL=C\n{READ_FUNCTIONS}{reader} | {COUNT_SCRIPT}"
+        script = f"export LC_ALL=C\n{READ_FUNCTIONS}{sharing.add_filter(reader, log.check_path)} | {COUNT_SCRIPT}"
         argv = ("sh", "-c", script, "sh", COUNTED_PROBE_AGENT, log.check_path, *log.ignored_texts)
         result = await log.commands.run(argv, calls_sudo=self.uses_sudo)
         with reject_malformed(f"cannot read {log.path}"):

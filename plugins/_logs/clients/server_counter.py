@@ -5,6 +5,7 @@ Invariant: a log counts only while it shows the present. Otherwise the server is
 1. Most of the new lines must be in the combined format. Without a user agent, probes would pass for clients.
 2. The newest line must be recent. Health checks never stop, so a silent log is buffered, rotated away, or a wrong one.
 3. Lines that were there at the first read, or that end such a silence, are old, and are not added.
+4. Late lines still show whether clients came at their time.
 
 Example: nginx writes its buffer once a minute. Each time, the lines end a silence, so none of them is ever counted.
 """
@@ -41,6 +42,11 @@ class ServerCounter:
         """The time of the newest line."""
         self.unreached_since_s = -math.inf
         """From here until `complete_until_s`, the log has no request of a client or a probe."""
+        self.reached_s = -math.inf
+        """The time of the newest request of a client or a probe."""
+        self.failed_check_s = -math.inf
+        self.is_late = False
+        """Its only problem is the age of its lines."""
         self._problem = UNREAD_PROBLEM
         self._read_s = -math.inf
         self._retry_pause_s = 1.0
@@ -64,6 +70,7 @@ class ServerCounter:
             lines = await self.reader.read()
         except ReadError as problem:
             self._problem = str(problem)
+            self.is_late = False
             self._read_s = -math.inf
             self.has_read_failed = True
             self.retry_s = time.monotonic() + self._retry_pause_s
@@ -83,6 +90,10 @@ class ServerCounter:
         self._client_times = {each for each in client_times if lines.read_time - each < CLIENT_MEMORY_S}
         if lines.known_count:
             self.complete_until_s = max(self.complete_until_s, lines.newest_time + offset_s)
+            if lines.reached_time:
+                self.reached_s = lines.reached_time + offset_s
+            if lines.failed_check_time:
+                self.failed_check_s = lines.failed_check_time + offset_s
             since_time = max(lines.reached_time, lines.first_time if lines.has_gap else 0)
             self.unreached_since_s = max(self.unreached_since_s, since_time + offset_s)
 
@@ -94,12 +105,16 @@ class ServerCounter:
         self._is_current = has_known_format and now_s - self.complete_until_s <= MAX_SILENCE_S
         if not has_known_format:
             self._problem = f"{self.log.path} is not in the combined format"
+            self.is_late = False
         elif not self._is_current:
             if self.complete_until_s > -math.inf or is_first_read:  # otherwise the format remains the reason
                 self._problem = f"{self.log.path} has no recent line: it is buffered, or not in use"
+                self.is_late = True
         elif is_first_read:
             self._problem = ""
+            self.is_late = False
         elif was_current and lines.known_count:
             self._problem = ""
+            self.is_late = False
             self.totals += lines.traffic
             self.line_count += lines.known_count

@@ -97,6 +97,17 @@ def test_the_only_server_with_clients_is_not_drained(site: Site, configure: Bala
     assert not any(results)
 
 
+def test_idle_servers_with_a_buffer_make_no_drain_safe(site: Site) -> None:
+    for name in ("app1", "app2"):
+        site.set_log_options(name, "combined buffer=1m")
+    site.start_balancer(balancers.configure_nginx, used=("app3",))
+    with run_clients(site.address, slow_path="/slow/0"):
+        refusal = site.run("run drain app3 --reason test --yes", REFUSED)
+    assert "it is unknown whether app1 and app2 get clients" in refusal
+    assert "flush=5s" in refusal
+    assert not site.get_flag("app3").exists()
+
+
 def test_the_clients_of_nginx_are_counted_through_its_reloads(site: Site) -> None:
     site.start_balancer(balancers.configure_nginx)
     site.write_cluster_file(has_flags=False)

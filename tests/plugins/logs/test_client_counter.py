@@ -201,6 +201,58 @@ async def test_a_server_has_no_clients_only_if_the_logs_show_it(
     assert not (await counter.add_counters(make_view())).servers[1].has_no_clients, "it has only just returned"
 
 
+@pytest.mark.parametrize(
+    ("own_lines", "has_no_clients", "reason"),
+    [
+        pytest.param(lambda: map(make_check, range(90, 30, -2)), True, "", id="only checks until the last flush"),
+        pytest.param(lambda: map(make_check, (900, 600)), False, "it is buffered", id="no flush for long"),
+        pytest.param(list, False, "it is buffered", id="no flush yet"),
+        pytest.param(lambda: [make_line(age_s=40)], False, "it is buffered", id="clients until the last flush"),
+        pytest.param(
+            lambda: (make_line(503, age_s, path="/health") for age_s in range(90, 30, -2)),
+            False,
+            "it is buffered",
+            id="drained at the last flush",
+        ),
+        pytest.param(lambda: ["\x1f\x8b\x08\0\n"], False, "not in the combined format", id="gzip"),
+    ],
+)
+async def test_a_buffered_log_shows_no_clients_or_leaves_a_doubt(
+    tmp_path: Path, own_lines: Callable[[], Iterable[str]], has_no_clients: bool, reason: str
+) -> None:
+    append(tmp_path / "app1", *(make_line(age_s=age_s) for age_s in range(100, -1, -1)))
+    append(tmp_path / "app2", *own_lines())
+    counter = make_client_counter(tmp_path)
+    view = await api.wait_until(
+        lambda: counter.add_counters(make_view()), 30, holds=lambda read: UNREAD_PROBLEM not in read.facts.log_problem
+    )
+    busy, buffered = view.servers
+    assert (busy.has_no_clients, busy.unseen_clients_reason) == (False, "")
+    assert (buffered.has_no_clients, bool(buffered.unseen_clients_reason)) == (has_no_clients, bool(reason))
+    assert reason in buffered.unseen_clients_reason
+    assert not (await counter.add_counters(make_view(), ["app"])).servers[1].unseen_clients_reason
+
+
+async def test_a_flush_with_a_recent_probe_ends_the_doubt(tmp_path: Path) -> None:
+    append(tmp_path / "app1", make_line())
+    append(tmp_path / "app2", make_check(60))
+    counter = make_client_counter(tmp_path)
+
+    async def read_reason() -> str:
+        return (await counter.add_counters(make_view())).servers[1].unseen_clients_reason
+
+    assert "buffered" in await api.wait_until(read_reason, 30, holds=lambda reason: "buffered" in reason)
+    append(tmp_path / "app2", make_line(agent="watchkeeper-probe"))
+    assert not await api.wait_until(read_reason, 30, holds=lambda reason: not reason)
+
+
+async def test_without_any_client_a_buffered_log_leaves_no_doubt(tmp_path: Path) -> None:
+    append(tmp_path / "app1", make_check())
+    append(tmp_path / "app2", make_check(60))
+    view = await make_client_counter(tmp_path).add_counters(make_view())
+    assert not view.servers[1].unseen_clients_reason
+
+
 async def test_one_missing_log_hides_no_errors_but_makes_successes_incomplete(tmp_path: Path) -> None:
     append(tmp_path / "app1", make_check())
     counter = make_client_counter(tmp_path)

@@ -4,6 +4,7 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
+from plugins._shared.web_servers.nginx_statements import ParseError
 from plugins.nginx.edits import (
     add_server_line,
     format_server_line,
@@ -13,7 +14,7 @@ from plugins.nginx.edits import (
 )
 from plugins.nginx.pools import make_backend, make_pool_member
 from plugins.nginx.routing import Routing
-from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, check_syntax, parse_upstreams, split_config_dump
+from plugins.nginx.upstreams import ServerLine, Upstream, check_syntax, parse_upstreams, split_config_dump
 
 MAIN = "/etc/nginx/nginx.conf"
 

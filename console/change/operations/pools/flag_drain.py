@@ -172,6 +172,8 @@ class DrainMonitor(FlagMonitor):
         if not logged.request_count:
             return f"{name} has not yet been without requests for {quiet_s:g} s"
         cause = "the load balancer has not reacted yet, keeps sending on an old connection, or is bypassed"
+        if logged.sharing_problem:
+            cause = f"they may be those of another site, because {logged.sharing_problem}"
         return f"{fact} although it has failed the health check: {cause}"
 
     def _conclude(self, logged: LoggedRequests, in_flight: RequestsInFlight, since_s: float) -> ProofResult:

@@ -63,10 +63,13 @@ class ReturnMonitor(FlagMonitor):
             await self._send_probes(snapshot)
         logged = await self._counter.read()
         server = snapshot.find_app_server(name)
-        if logged.request_count and not (server and server.has_no_clients):  # the next plan reads the snapshot
+        has_requests = logged.request_count and not logged.sharing_problem
+        if has_requests and not (server and server.has_no_clients):  # the next plan reads the snapshot
             return ProofResult(True, f"{name} is healthy, and gets requests again")
         if time.monotonic() - self._passing_since_s < self._wait_s:
             return ProofResult(False, f"waiting up to {self._wait_s:g} s for the load balancer to use {name} again")
-        reason = logged.problem or "no request has reached it: ask the owner of the load balancer"
+        reason = (
+            logged.problem or logged.sharing_problem or "no request has reached it: ask the owner of the load balancer"
+        )
         caveat = f"Waited {self._wait_s:g} s; the return of {name} was not measured ({reason})"
         return ProofResult(True, caveat, caveat=caveat)

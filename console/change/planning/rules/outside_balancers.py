@@ -9,7 +9,7 @@ Example: `restart app2` without flags has no drain. It is degraded, and says tha
 from collections.abc import Iterator
 
 from console.base.values.abridged import Abridged
-from console.base.values.text import join_names
+from console.base.values.text import abbreviate_names, inflect, join_names
 from console.change.actions.pools.unmanaged import END_SESSIONS
 from console.change.operations.pools.flag_drain import RequestsHaveEnded
 from console.change.operations.pools.skipped_balancers import has_pool_operations
@@ -20,6 +20,11 @@ from console.cluster.routing.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot.services import list_service_nodes
 
 FLAG_NOTE = "The load balancer is not managed. A flag fails its health check, and the server shows when requests end."
+UNSEEN_CLIENTS_FIX = (
+    "Correct that log, or check in the load balancer that it uses the server. "
+    "A buffer of nginx needs `flush=5s` and no `gzip`; Apache needs `BufferedLogs Off`."
+)
+MIN_SAFE_SERVERS = 2
 
 
 def warn_of_unlisted_holder(draft: Draft) -> Iterator[Risk]:
@@ -27,6 +32,24 @@ def warn_of_unlisted_holder(draft: Draft) -> Iterator[Risk]:
     if draft.action.tier != "balancer" and is_served_elsewhere(draft.snapshot) and has_pool_operations(draft.plan):
         risk = "clients use a load balancer outside the cluster file, which will not be changed"
         yield Risk(RiskKind.CLIENT_HARM, risk)
+
+
+def warn_of_unseen_clients(draft: Draft) -> Iterator[Remark]:
+    """The servers that the model does not count, if the plan leaves too few others to be safe without them."""
+    snapshot = draft.snapshot
+    if not any(server.unseen_clients_reason for server in snapshot.app_servers):
+        return
+    for step in draft.plan.main_steps:
+        snapshot = step.op.predict_snapshot(snapshot)
+        staying = [server for server in snapshot.app_servers if server.is_serving]
+        unseen = [server for server in staying if server.unseen_clients_reason]
+        is_leaving = len(staying) < sum(server.is_serving for server in draft.snapshot.app_servers)
+        if is_leaving and unseen and len(staying) - len(unseen) < MIN_SAFE_SERVERS:
+            names = abbreviate_names([server.name for server in unseen])
+            effect = inflect(len(unseen), "gets clients, so it is", "get clients, so they are")
+            yield Risk(RiskKind.CLIENT_HARM, f"it is unknown whether {names} {effect} not counted")
+            yield Lead(f"{unseen[0].name}: {unseen[0].unseen_clients_reason}. {UNSEEN_CLIENTS_FIX}")
+            return
 
 
 def warn_of_remaining_requests(draft: Draft) -> Iterator[Remark]:

@@ -166,3 +166,28 @@ async def test_only_a_stop_can_end_sessions(site: Site) -> None:
     plan = session.make_plan("restart", "app1")
     assert plan.text_to_type is None
     assert not [step for step in plan.steps if "end-sessions" in step.timeout_choices]
+
+
+@WITH_FLAGS
+@pytest.mark.parametrize("action", ["drain", "restart"])
+@pytest.mark.parametrize(
+    ("buffered", "grade", "risk"),
+    [
+        (("app1",), SafetyGrade.SAFE, ""),
+        (("app3",), SafetyGrade.DEGRADED, "it is unknown whether app3 gets clients"),
+        (("app2", "app3"), SafetyGrade.UNSAFE, "it is unknown whether app2 and app3 get clients"),
+    ],
+)
+async def test_a_server_that_may_get_no_clients_makes_no_plan_safe(
+    site: Site, action: str, buffered: tuple[str, ...], grade: SafetyGrade, risk: str
+) -> None:
+    session = site[0]
+    overrides = {name: {"unseen_clients_reason": "its log is buffered"} for name in buffered}
+    session.plugins.balancers["external"].entry_overrides.update(overrides)
+    snapshot = await read_all(session)
+    assert assess_cluster(snapshot).condition is Condition.HEALTHY
+    assert snapshot.fault_tolerance.app_servers == 2 - len(buffered)
+    plan = await session.wait_for_plan(action, "app1", {})
+    assert (plan.impact.grade, all(check.ok for check in plan.checks)) == (grade, True)
+    assert risk in plan.impact.summary
+    assert any("its log is buffered" in note and "flush=5s" in note for note in plan.notes) == bool(risk)

@@ -90,6 +90,12 @@ async def test_silence_on_a_quiet_site_is_not_measured(session: Session, flags: 
     assert "the return of app2 was not measured (no request has reached it" in (await run_action(session, "ready"))[1]
 
 
+async def test_the_requests_of_another_site_prove_no_return(session: Session, flags: ScriptedFlags) -> None:
+    await run_action(session, "drain")
+    flags.log_overrides["app2"] = {"sharing_problem": "its log is shared"}
+    assert "the return of app2 was not measured (its log is shared)" in (await run_action(session, "ready"))[1]
+
+
 @pytest.mark.parametrize(
     ("idle_count", "doubt"), [(0, "chooses a server for each request"), (2, "may still use its 2 open connections")]
 )

@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 
 import msgspec
 
-from .upstreams import MAX_INCLUDE_DEPTH, Statement, parse_statements
+from plugins._shared.web_servers.nginx_statements import MAX_INCLUDE_DEPTH, Statement, parse_statements
 
 
 class Block(msgspec.Struct):

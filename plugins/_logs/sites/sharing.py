@@ -1,0 +1,111 @@
+"""Decides which lines of an access log are those of the application.
+
+1. Virtual hosts with a common name, or with the same application behind them, are one site. One that only redirects,
+   or shows a default page, is no site. With one site, every line counts.
+2. Of several sites, the application has a name that a probe asks for. Otherwise it is the one with the lines for the
+   flag, or the only one that `ignore` does not name.
+3. If the lines name their site, only those of the application count. Otherwise clients are not measured.
+
+Example: Debian's nginx has its default server, a redirect on port 80, and the application, all in access.log. That is
+one site. With a blog beside them, it is two, and the combined format cannot tell them apart.
+"""
+
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+from fnmatch import fnmatchcase
+
+from console import api
+from plugins._shared.host.scripts import load_script
+
+from .virtual_host import NamePosition, VirtualHost
+
+MARK_SCRIPT = load_script(__file__, "mark_other_sites.sh")
+OTHER_SITE_MARK = "(watchkeeper: another site)"
+NAME_PATTERN = re.compile(r"[-\w.*?]+", re.ASCII)
+Site = list[VirtualHost]
+
+
+class Sharing(api.Immutable, kw_only=True):
+    """What other sites mean for one log. By default, there are none."""
+
+    problem: str = ""
+    """Why the lines of the application cannot be told from those of other sites, with the fix."""
+    name_position: NamePosition | None = None
+    name_rules: tuple[str, ...] = ()
+    """As mark_other_sites.sh takes them."""
+
+    def add_filter(self, command: str, check_path: str) -> str:
+        """The shell command that prints the log, with OTHER_SITE_MARK in the lines of other sites."""
+        if self.name_position is None:
+            return command
+        arguments = (OTHER_SITE_MARK, check_path, *map(str, self.name_position), *self.name_rules)
+        return f"{command} | {shlex.join(('sh', '-c', MARK_SCRIPT, 'sh', *arguments))}"
+
+
+def judge_sharing(
+    hosts: Sequence[VirtualHost], path: str, site_names: Sequence[str], ignored_texts: Sequence[str]
+) -> Sharing:
+    """For the virtual hosts that write into the log at `path`. `site_names` are those that the application has."""
+    sites = _group_into_sites(hosts)
+    if len(sites) < 2:
+        return Sharing()
+    own = [host for site in _find_own_sites(sites, site_names, ignored_texts) for host in site]
+    others = [host for site in sites for host in site if host not in own]
+    if not others:
+        return Sharing()
+    names = sorted({api.clean(min(host.real_names, default="a site without a name")) for host in others})
+    shared = f"{path} is also the log of {api.join_names(names)}"
+    fix = f"add {hosts[0].log_fix}, and set `access_log` to that file"
+    positions = {host.name_position for host in (*own, *others)}
+    if len(positions) > 1 or None in positions:
+        return Sharing(problem=f"{shared}, and its lines do not name the site; {fix}")
+    if not own:
+        return Sharing(
+            problem=f"{shared}, and no probe asks for one of these names; set `host` in [[probes]], or {fix}"
+        )
+    takes_rest = _takes_unlisted_names(own) and not _takes_unlisted_names(others)
+    if not takes_rest and not any(NAME_PATTERN.fullmatch(name) for host in own for name in host.real_names):
+        return Sharing(problem=f"{shared}, and the application has no name of its own there; {fix}")
+    rules = (*_make_name_rules(own, others), "+.*" if takes_rest else "-.*")
+    return Sharing(name_position=positions.pop(), name_rules=rules)
+
+
+def _group_into_sites(hosts: Sequence[VirtualHost]) -> list[Site]:
+    """Rule 1."""
+    sites: list[Site] = []
+    for host in (host for host in hosts if host.application):
+        same = [site for site in sites if any(_is_same_site(host, other) for other in site)]
+        sites = [site for site in sites if site not in same]
+        sites.append([*(other for site in same for other in site), host])
+    return sites
+
+
+def _is_same_site(host: VirtualHost, other: VirtualHost) -> bool:
+    return host.application == other.application or bool(host.real_names & other.real_names)
+
+
+def _find_own_sites(sites: Sequence[Site], site_names: Sequence[str], ignored_texts: Sequence[str]) -> list[Site]:
+    """Rule 2; empty if it is unknown. An exact name goes before a wildcard, as in a web server."""
+    wanted = {name.lower() for name in site_names if name}
+    named = [site for site in sites if wanted & _list_names(site)]
+    matching = [site for site in sites if any(fnmatchcase(name, own) for name in wanted for own in _list_names(site))]
+    flagged = [site for site in sites if any(host.has_flag_lines for host in site)]
+    ignored_names = {text.strip().partition(":")[0].lower() for text in ignored_texts}
+    unignored = [site for site in sites if not ignored_names & _list_names(site)]
+    return named or next((found for found in (matching, flagged, unignored) if len(found) == 1), [])
+
+
+def _list_names(site: Site) -> set[str]:
+    return {name for host in site for name in host.real_names}
+
+
+def _takes_unlisted_names(hosts: Sequence[VirtualHost]) -> bool:
+    return any(host.takes_unlisted_names for host in hosts)
+
+
+def _make_name_rules(own: Site, others: Site) -> Iterator[str]:
+    """Exact names first, and then the longest wildcards."""
+    signs = dict.fromkeys(_list_names(others), "-") | dict.fromkeys(_list_names(own), "+")
+    for name in sorted(filter(NAME_PATTERN.fullmatch, signs), key=lambda name: ("*" in name, -len(name), name)):
+        yield signs[name] + name.replace(".", "[.]").replace("*", ".*").replace("?", ".")

@@ -1,0 +1,1 @@
+"""The syntax of the configurations of nginx and Apache."""

@@ -1,0 +1,91 @@
+"""The directives of one file of nginx's configuration, with their positions."""
+
+import re
+from collections.abc import Iterator
+
+from console.api import Immutable
+
+MAX_INCLUDE_DEPTH = 10
+SPACE_OR_COMMENT_PATTERN = re.compile(r"\s+|#.*")
+"""White space or a comment."""
+LUA_TOKEN_PATTERN = re.compile(
+    r"""--\[\[.*?\]\]|--[^\n]*|\[\[.*?\]\]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{}]""", re.DOTALL
+)
+"""Comments, strings and braces of Lua."""
+
+Token = tuple[str, int, int]
+"""A word, and its start and end in the file."""
+
+
+class ParseError(Exception):
+    """Invalid nginx configuration; the message has the position."""
+
+
+class Statement(Immutable):
+    """A directive, or the end of a block."""
+
+    words: tuple[Token, ...]
+    end_offset: int
+    """The position after its terminator."""
+    terminator: str
+    """`;`, `{` or `}`."""
+
+    @property
+    def name(self) -> str:
+        """The directive; empty for the end of a block."""
+        return self.words[0][0] if self.words else ""
+
+    @property
+    def include_pattern(self) -> str:
+        """The files that an `include` names; empty for any other directive."""
+        return self.words[1][0] if self.name == "include" and len(self.words) > 1 else ""
+
+
+def parse_statements(file: str, text: str) -> Iterator[Statement]:
+    """Every directive and every end of a block. Raises ParseError."""
+    words: list[Token] = []
+    pos = 0
+    while pos < len(text):
+        if blank := SPACE_OR_COMMENT_PATTERN.match(text, pos):
+            pos = blank.end()
+            continue
+        if text[pos] not in ";{}":
+            word, end = _read_word(file, text, pos)
+            words.append((word, pos, end))
+            pos = end
+            continue
+        pos += 1
+        yield Statement(tuple(words), pos, text[pos - 1])
+        if text[pos - 1] == "{" and words and words[0][0].endswith("_by_lua_block"):
+            pos = _find_lua_end(text, pos)  # code in another language; only its braces are parsed
+        words = []
+
+
+def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:
+    start = pos
+    quote = text[pos] if text[pos] in "'\"" else ""
+    pos += bool(quote)
+    while pos < len(text):
+        char = text[pos]
+        if char == "\\":
+            pos += 1
+        elif quote and char == quote:
+            return text[start + 1 : pos], pos + 1
+        elif char == "$" and text[pos + 1 : pos + 2] == "{":
+            pos = max(pos, text.find("}", pos))
+        elif not quote and (char.isspace() or char in ";{"):
+            return text[start:pos], pos
+        pos += 1
+    if quote:
+        raise ParseError(f"{file}: unclosed quote in line {text.count(chr(10), 0, start) + 1}")
+    return text[start:], len(text)
+
+
+def _find_lua_end(text: str, pos: int) -> int:
+    """The position of the brace that ends a block of Lua, whose strings and comments may contain braces."""
+    level = 1
+    for match in LUA_TOKEN_PATTERN.finditer(text, pos):
+        level += {"{": 1, "}": -1}.get(match[0], 0)
+        if not level:
+            return match.start()
+    return len(text)
