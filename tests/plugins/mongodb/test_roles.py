@@ -90,20 +90,21 @@ async def test_the_read_only_user_reads_everything_that_is_shown_and_nothing_els
             client.admin.command("replSetStepDown", 1)
 
 
-async def test_the_operator_keeps_the_lease_and_does_not_configure(keyed_set: MongodSet) -> None:
+async def test_the_operator_keeps_the_lease_and_sets_the_priority_for_a_step_down(keyed_set: MongodSet) -> None:
     await grant(keyed_set, Use.OPERATOR, keyed_set.uri(), **CHANGES)
     async with console(keyed_set.uri(), **CHANGES) as port:
         (view,) = await port.look()
-        assert (view.operable, view.configurable) == (True, False)
+        assert (view.operable, view.configurable) == (True, True)
         assert [right.granted for right in await port.rights()] == [True, True, True]
         await keeps(port)
-        with pytest.raises(Refused, match="not authorized on admin to execute command"):
-            await port.reconfigure(view.config, [replace(view.config[0], priority=2.0)])
+        await port.reconfigure(view.config, [replace(view.config[0], priority=2.0)])
     # A step-down also works if the commands that prepare it are refused, only more slowly.
     with pymongo.MongoClient(keyed_set.uri(), username="changer", password=PASSWORD) as client:
         client.admin.command("appendOplogNote", 1, data={"a": "test"})
         with pytest.raises(OperationFailure, match="primaries don't sync"):
             client.admin.command("replSetSyncFrom", keyed_set.addresses[0])
+        with pytest.raises(OperationFailure, match="not authorized on admin"):
+            client.admin.command("replSetResizeOplog", 1, size=2000.0)
 
 
 async def test_the_read_only_user_sees_the_change_of_an_operator(keyed_set: MongodSet) -> None:

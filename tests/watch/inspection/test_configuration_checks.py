@@ -67,7 +67,9 @@ async def test_a_new_file_is_tested_with_the_other_files_of_the_process(host: Un
     with subprocess.Popen(argv) as process:  # noqa: ASYNC220
         try:
             file = ConfigurationFile("node1", host.shell, settings, lambda: list_process_files(host.shell, process.pid))
-            host.install("\n".join(permission.text for permission in await file.list_permissions()))
+            host.install(
+                "\n".join(permission.text for permission in await file.list_permissions(api.Use.ADMINISTRATOR))
+            )
             with pytest.raises(api.Refused, match="unknown keyword 'bogus'"):
                 await file.write([api.LineChange(backend="other", server="app1", before=line, after=f"{line} bogus")])
             await file.write([api.LineChange(backend="other", server="app1", before=line, after=f"{line} disabled")])
