@@ -78,17 +78,16 @@ def test_the_read_only_user_sees_everything_and_changes_nothing(site: Site) -> N
     assert site.replica_set.settled() == primary
 
 
-def test_the_operator_steps_down_and_does_not_change_the_configuration(site: Site) -> None:
+def test_the_operator_steps_down_drains_and_sets_a_priority(site: Site) -> None:
     granted(site, "operator")
     before = site.replica_set.settled()
     code, says = run(site, "step-down", "--confirm", before)
     assert code == 0, says
     assert site.replica_set.settled() != before
     assert run(site, "drain", "app2", "--persist=no", "--yes")[0] == 0
-    code, says = run(site, "set-priority", "db2", "--priority", "3", "--yes")
-    assert code == 3, says
-    assert "`watchkeeper config roles --use administrator` prints the missing permissions" in says
-    assert set(priorities(site.replica_set).values()) == {1}
+    code, says = run(site, "set-priority", before, "--priority", "0.5", "--confirm", before, "--again")
+    assert code == 0, says
+    assert priorities(site.replica_set)[before] == 0.5
 
 
 def test_the_administrator_changes_priorities_and_members(site: Site) -> None:

@@ -77,7 +77,7 @@ def format_login(user: str, folder: Path) -> str:
     return f'username = "{user}"\npassword = {{ file = "{path}" }}\n'
 
 
-def test_holds_that_may_not_be_read_are_unknown_and_a_script_is_warned(held_set: MongodSet, tmp_path: Path) -> None:
+def test_holds_that_may_not_be_read_are_unknown_and_a_script_needs_a_name(held_set: MongodSet, tmp_path: Path) -> None:
     users = f"{format_login('watcher', tmp_path)}[replica_set.operator]\n{format_login('changer', tmp_path)}"
     file = write_cluster_file(tmp_path, held_set, users)
     code, output = run_script(file, "plan ready app2")
@@ -89,6 +89,8 @@ def test_holds_that_may_not_be_read_are_unknown_and_a_script_is_warned(held_set:
     code, output = run_script(file, "plan ready app2")
     assert (code, warning in output, "--confirm app2" in output) == (0, True, True), output
     code, output = run_script(file, "run drain app1 --reason test --yes")
+    assert (code, "--confirm app1" in output) == (3, True), output
+    code, output = run_script(file, "run drain app1 --reason test --confirm app1")
     assert (code, f"warning: {warning}" in output) == (0, True), output
 
 
