@@ -26,6 +26,11 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "a drain cannot be written into a broken file": (
+        Site(),
+        [Fault("broken file", "lb1"), Wait(6), Act("drain", "app3")],
+        "the next reload of lb1 puts app3 back into service",
+    ),
     "a new console starts the only load balancer, and knows a drained server only by its hold": (
         Site(balancer_count=1),
         [

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 Promise = Literal["SAFE", "done", "rollback", "can lose", "switch it off", "the next step", "no internal error"]
-Caveat = Literal["election", "untested file", "unproved start", "left out"]
+Caveat = Literal["election", "untested file", "unproved start", "left out", "does not last"]
 
 
 @dataclass(frozen=True)

@@ -132,6 +132,11 @@ HIDDEN_FAULTS = (
 )
 
 
+def cannot_last(change: Change, balancer: Node) -> bool:
+    """No line can be written into a file that fails its test. The plan must say so, and must not be called safe."""
+    return balancer.process.has_broken_file and "does not last" in change.caveats and change.grade != "safe"
+
+
 def list_hidden_nodes(world: World, change: Change | None = None) -> set[str]:
     """The nodes with a hidden fault. No test finds every fault of a file, so a plan can name that risk too."""
     hidden = {node.name for node in world.nodes.values() if any(each.applies_to(world, node) for each in HIDDEN_FAULTS)}

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from tests.simulation.judge.claims import Change
 from tests.simulation.judge.comparison import Comparison, settle
-from tests.simulation.judge.exceptions import STEADY_REQUESTS_PER_S, leaves_out_front, may_forget_holds
+from tests.simulation.judge.exceptions import STEADY_REQUESTS_PER_S, cannot_last, leaves_out_front, may_forget_holds
 from tests.simulation.world.balancers import Balancer, Entry
 from tests.simulation.world.external_balancer import EXTERNAL_NAME
 from tests.simulation.world.machines import Node
@@ -48,7 +48,7 @@ def _describe_missed_pool_change(change: Change, node: Node, world: World) -> st
             if not _has_wanted_state(change, entry):
                 return f"{balancer.node.name} has it as {entry.admin}, with the weight {entry.weight}"
         must_last = change.parameters.get("persist") != "no" and balancer.node.name != EXTERNAL_NAME
-        if must_last and not _has_wanted_lines(change, balancer):
+        if must_last and not (_has_wanted_lines(change, balancer) or cannot_last(change, balancer.node)):
             return f"the next reload of {balancer.node.name} undoes it"
     return ""
 

@@ -1,6 +1,7 @@
 """Translates what the console shows into the claims that the judge knows. It reads codes and fields, and no text."""
 
 from console.base.values.caveat import Caveat, CaveatCode
+from console.change.operations.pools.persist_option import LASTING_CHECK_NAME
 from console.change.values.plan import Plan
 from console.cluster.readiness.failures import predict_failures
 from console.cluster.snapshot import Snapshot
@@ -19,6 +20,8 @@ def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_ne
     caveats = [CAVEAT_BY_CODE[text.code] for text in texts if isinstance(text, Caveat) and text.code]
     if plan.unreachable_balancers:
         caveats.append("left out")
+    if any(check.name == LASTING_CHECK_NAME and not check.ok for check in plan.checks):
+        caveats.append("does not last")
     worse = "unsafe" if plan.impact.grade == "unsafe" else "degraded"
     grade = "safe" if is_called_safe(plan) else worse
     return claims.Change(plan.action, plan.target, grade, (*earlier_caveats, *caveats), plan.parameters, is_next_step)
