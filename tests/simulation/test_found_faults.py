@@ -584,6 +584,7 @@ CASES = {
             Reopen(),
             ActCarelessly(),
             Replace("app2"),
+            Wait(12),  # until lb1 has power again: a third fault would not begin
             Fault("power cut", "app2"),
             FollowCard(),
         ],
@@ -679,8 +680,7 @@ CASES = {
             Wait(6),
             Act("maint", "app1", TEMPORARY),
             Fault("hang", "db1"),
-            Wait(1),
-            Wait(6),
+            Wait(9),  # all servers fail their check, and no new Primary is elected yet
             Act("stop", "app3"),
         ],
         "run stop app3: DEGRADED",
@@ -724,8 +724,8 @@ CASES = {
     "an unfinished run beside a stopped runbook": (
         Site(members="arbiter", admin_servers=("app1", "app2"), checks_database=True),
         [
-            Fault("crash", "db1", after_steps=4),
-            Fault("crash", "db3", after_steps=4),
+            Fault("crash", "db1", after_steps=5),
+            Fault("crash", "db3", after_steps=5),
             Act("restart", "app1"),
             FollowRunbook("recover-majority", {"survivor": "db2"}),
             FollowCard(),
