@@ -19,7 +19,6 @@ from console.cli.contract.balancer_subject import BalancerFixture
 from console.cli.contract.behaviour import poll_until
 from console.cluster.snapshot import Health
 from console.config.clusterfile import ClusterFile
-from console.lab import programs
 from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import AddsServers, BalancerPort, EndsSessions, Persists, TellsRaw
 from console.watch.instances.plugin_instances import PluginInstances
@@ -73,10 +72,8 @@ async def lab_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[Bala
 
 @asynccontextmanager
 async def other_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerFixture]]:
-    """The HAProxy of the system, if `WATCHKEEPER_HAPROXY` gives the lab another one."""
+    """The HAProxy of the system with a small configuration, also if `WATCHKEEPER_HAPROXY` gives the lab another one."""
     binary = installed("haproxy")
-    if _version(binary) == _version(programs.find_haproxy()):
-        pytest.skip(f"the lab runs this version: {_version(binary)}")
     async with AsyncExitStack() as stack:
         addresses = [await stack.enter_async_context(answering()) for _ in range(4)]
         folder = stack.enter_context(short_folder())

@@ -72,7 +72,7 @@ class ServiceGuard:
         self._recovered_at_s = inf
         self._proved_step: Step | None = None
         """The step whose proof has held in the latest evaluation."""
-        self._since_proof = RequestWatch()
+        self._since_proof = RequestWatch(poller)
         """The requests since that proof has begun to hold."""
         self._returned: ReturnedServer | None = None
 
@@ -95,7 +95,7 @@ class ServiceGuard:
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
         """Call this after each evaluation of a step's proof."""
         if result.is_satisfied and step is not self._proved_step:
-            self._since_proof = self._begin_watch()
+            self._since_proof = RequestWatch(self._poller)
         self._proved_step = step if result.is_satisfied else None
 
     def have_requests_confirmed(self, step: Step, snapshot: Snapshot) -> bool:
@@ -108,11 +108,6 @@ class ServiceGuard:
         """Whether enough requests have succeeded since the latest operation that clients can notice."""
         watch = self._run.since_effect
         return watch is not None and watch.has_proved_service(snapshot)
-
-    def _begin_watch(self) -> RequestWatch:
-        """It counts from the next reading, so that is taken at once."""
-        self._poller.request_counter_reads()
-        return RequestWatch()
 
     def record_baseline(self) -> None:
         self._before = self._poller.snapshot()
@@ -194,7 +189,7 @@ class ServiceGuard:
             await self._wait_for_requests(self._returned)
         if op.causes_election or op.stopped_service:  # clients notice these at the end of the step
             began_s = time.monotonic()
-            self._run.since_effect = self._begin_watch()
+            self._run.since_effect = RequestWatch(self._poller)
         elif op.affects_clients:
             self._run.since_effect = self._since_proof
         if self._must_return_node(number) or self.describe_server_failure():
@@ -213,7 +208,11 @@ class ServiceGuard:
         return harm
 
     async def may_have_stopped_service(self) -> bool:
-        """After a regression. The reading with its first errors also has earlier successes, so the next one decides."""
+        """After a regression. The reading with its first errors also has earlier successes, so the next one decides.
+
+        The target is read again first: the load balancers may have noticed its loss sooner than this console.
+        """
+        await self._poller.read_for_proof(self._run.plan.target)
         delay_s = ERROR_REPORTING_DELAY_S if self._poller.snapshot().availability.requests.traffic.failed else 0.0
         return await wait_until(lambda: _is_service_stopped(self._run.plan, self._poller.snapshot()), delay_s)
 

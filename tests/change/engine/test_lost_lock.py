@@ -66,7 +66,7 @@ def recorded(session: Session, run: Run) -> tuple[str, str]:
 @pytest.mark.parametrize(
     ("last", "outcome", "remains"),
     [
-        (1, Outcome.PARTIAL, "after step 1 of 4. Completed steps remain"),
+        (1, Outcome.PARTIAL, "of 4. Completed steps remain"),
         (2, Outcome.PARTIAL, "after step 2 of 4. Completed steps remain"),
         (
             3,
@@ -91,8 +91,10 @@ async def test_nothing_is_sent_after_the_loss_and_the_outcome_shows_what_remains
         during[last] = lambda: (at_loss(), lose(what, world, tmp_path))[0]
         run = session.start(session.make_plan("maint", "app2", TEMPORARY), YES)
         assert await finished(run) is outcome
-        assert sent[-1] == last
+        only_waited = (what, last) == ("lease", 1)  # a wait sends nothing, so it does not ask for the lease
+        assert sent[-1] == (2 if only_waited else last)
         message = run.events[-1].message
+        assert outcome is not Outcome.PARTIAL or f"after step {sent[-1]} of 4" in message
         assert f"stopped by the loss of the {'lease' if what == 'lease' else 'lock on this machine'}: " in message
         assert f"{remains}" in message
         assert f"`watchkeeper journal resume {run.id}` resumes the run, `undo {run.id}` rolls it back" in message

@@ -58,6 +58,8 @@ async def test_an_outage_does_not_roll_back_the_stop_of_a_standby(
         run = await start_as_person(session, "stop", target)
         await reach(run, len(run.plan.steps))
         site.break_servers(*SERVERS)
+        for server in SERVERS:  # also the steady requests of the simulated cluster, which would prove service
+            site.world.fail_requests(server)
         message = await finish(run, outcome)
         assert (target in site.world.stopped_nodes) is (outcome is Outcome.PARTIAL)
         assert "previous configuration" not in message

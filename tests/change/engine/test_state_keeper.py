@@ -89,8 +89,8 @@ async def test_a_runbook_restores_its_states_during_a_question_and_other_changes
             await reload_and_wait(world, Admin.MAINT)
             await session.refresh()
             world.reload("lb2")  # right before the answer
+            world.set_sessions("app3", 1)
 
-        world.set_sessions("app3", 1)
         running = asyncio.create_task(followed(await begun(session, Patches(patch), RUNBOOK)))
         await wait_until(lambda: running.done() or world.get_admin_states("app3") == {Admin.DRAIN}, 600)
         assert not running.done(), running.result()[1][-1]

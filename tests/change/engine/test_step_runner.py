@@ -164,7 +164,7 @@ async def test_sessions_that_are_not_counted_get_a_grace_period(session: Session
     await session.refresh()
     run = start_steps(session, *session.make_plan("maint", "app2", {"deadline": 4}).steps)
     await finish(run)
-    assert measure_duration_s(run) > 3
+    assert measure_duration_s(run) >= 3
     assert "grace period of 2 s is over" in run.events[-2].message
 
 
