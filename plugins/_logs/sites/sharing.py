@@ -56,7 +56,7 @@ def judge_sharing(
         return Sharing()
     names = sorted({api.clean(min(host.real_names, default="a site without a name")) for host in others})
     shared = f"{path} is also the log of {api.join_names(names)}"
-    fix = f"add {hosts[0].log_fix}, and set `access_log` to that file"
+    fix = f"add {(own or others)[0].log_fix}, and set `access_log` to that file"
     positions = {host.name_position for host in (*own, *others)}
     if len(positions) > 1 or None in positions:
         return Sharing(problem=f"{shared}, and its lines do not name the site; {fix}")

@@ -10,6 +10,9 @@ import pytest
 from plugins._logs.clients.access_log import AccessLog
 from plugins._logs.clients.new_lines import NewLineReader
 from plugins._logs.clients.server_counter import ServerCounter
+from plugins._logs.sites.apache import list_apache_hosts
+from plugins._logs.sites.nginx import list_nginx_hosts
+from plugins._logs.sites.sharing import judge_sharing
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.node_commands import CommandRunner
 from plugins.flag_file.access_log import LogCounter
@@ -135,6 +138,16 @@ async def test_lines_that_cannot_be_told_apart_are_not_measured(server: WebServe
         problem = await read_problem(server.open_log("shop.test"))
     assert problem.startswith(f"{server.log} is also the log of blog.")
     assert f"add `access_log {server.folder}/application-access.log;`" in problem
+
+
+@pytest.mark.parametrize("site_name", ["shop.test", "unknown.test"])
+def test_the_default_page_of_another_web_server_does_not_decide_the_fix(site_name: str) -> None:
+    log = "/var/log/nginx/access.log"
+    apache = "<VirtualHost *:80>\nDocumentRoot /var/www/html\nCustomLog ${LOGS}/access.log combined\n</VirtualHost>"
+    nginx = f"http {{ server {{ {SHOP} }} server {{ {BLOG} }} }}"
+    [default_page] = list_apache_hosts({"/etc/apache2/apache2.conf": apache}, "/etc/apache2", log)
+    hosts = [default_page, *list_nginx_hosts({"/etc/nginx/nginx.conf": nginx}, log)]
+    assert "to the application's `server` block" in judge_sharing(hosts, log, [site_name], ()).problem
 
 
 @pytest.mark.parametrize(
