@@ -93,7 +93,8 @@ class _ClientMeter:
         proved_s = _get_monotonic_time_s(run.events[-1])
         await wait_until(lambda: not self._writes.are_failing(self._poller.snapshot()), WRITE_RECOVERY_DELAY_S)
         impact = await self.read()
-        if impact.has_traffic:
+        # A short run can end before the totals include any of its requests.
+        if impact.has_traffic or (impact.requests is not None and self._poller.snapshot().load.requests_per_s):
             end_s = proved_s
             if run.since_effect and run.since_effect.has_proved_service(self._poller.snapshot()):
                 end_s = run.since_effect.counted_from_s  # no request has failed since

@@ -120,6 +120,15 @@ async def test_a_result_names_the_sessions_that_were_ended_at_the_deadline(tmp_p
         assert ("none of" in run.client_impact.summary) is not bool(sessions)
 
 
+async def test_runs_that_are_shorter_than_the_interval_of_the_totals_count_their_requests(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda _: False):
+        world.set_sessions("app2", 0)
+        for action in ("drain", "ready") * 3:  # the readings have a random phase
+            run = await start_as_person(session, action, "app2")
+            await finish(run)
+            assert run.client_impact.summary.startswith("none of"), action
+
+
 @pytest.mark.parametrize("action", ["ready", "restart", "add-server"])
 @pytest.mark.parametrize(("kind", "own_sessions"), [("TCP connections", 0), ("TCP connections", 3), ("", 0)])
 async def test_long_connections_stay_on_the_other_servers(
