@@ -14,6 +14,9 @@ from tests.plugins.support.mongod_set import HOST, KEY, Client
 
 pytestmark = pytest.mark.live
 
+CLIENT_NAMES = ("export", "report", "feed", "billing")
+NO_WAIT = ("--long-reads", "cut-off")
+
 
 def test_plans_name_the_clients_that_fail_and_no_others(tmp_path: Path) -> None:
     with open_database(tmp_path, 3) as database, ExitStack() as stack:
@@ -34,23 +37,25 @@ def test_plans_name_the_clients_that_fail_and_no_others(tmp_path: Path) -> None:
         is_long = {"appName": "report", "command.find": "items", "secs_running": {"$gt": MIN_LONG_READ_S}}
         wait_for_mongodb(lambda: database.root.admin.command({"currentOp": 1, **is_long})["inprog"])
 
-        step_down = database.call("plan", "step-down")
+        [wait] = [line for line in database.call("plan", "step-down").splitlines() if "The run first waits" in line]
+        assert [name for name in CLIENT_NAMES if name in wait] == ["export", "report"]
+        step_down = database.call("plan", "step-down", *NO_WAIT)
         assert f"clients that connect only to db1: billing at {HOST}; any writes" in step_down
         assert "long reads" not in step_down
-        database.call("run", "step-down", "--reason", "test", "--yes")
+        database.call("run", "step-down", *NO_WAIT, "--reason", "test", "--yes")
         with pytest.raises(NotPrimaryError):
             billing.insert_one({})
         assert not report.done()
         assert len([next(cursor) for _ in range(5)]) == 5
 
-        removal = database.call("plan", "remove-member", "db1")
+        removal = database.call("plan", "remove-member", "db1", *NO_WAIT)
         [warning] = {line.partition("long reads on db1: ")[2] for line in removal.splitlines()} - {""}
         assert "a cursor on vault.items (user reader, " in warning
-        assert [name for name in ("export", "report", "feed", "billing") if name in warning] == ["export", "report"]
+        assert [name for name in CLIENT_NAMES if name in warning] == ["export", "report"]
         assert "a read on vault.items (user app, " in warning
         assert warning.count("vault.items") == 2
         feed.close()
-        database.call("run", "remove-member", "db1", "--reason", "test", "--confirm", "shop", "--again")
+        database.call("run", "remove-member", "db1", *NO_WAIT, "--reason", "test", "--confirm", "shop", "--again")
         with pytest.raises(PyMongoError):
             list(cursor)
         assert isinstance(report.exception(), PyMongoError)

@@ -25,6 +25,7 @@ SLOW_STAGES = [
 ]
 CHANGE = {"$set": {"password": SECRET}}
 HANGING_BUILD = "hangAfterStartingIndexBuildUnlocked"
+NO_WAIT = ("--long-writes", "cut-off", "--long-reads", "cut-off")
 
 
 @contextmanager
@@ -57,12 +58,13 @@ def test_the_clients_get_what_the_plan_has_predicted(tmp_path: Path) -> None:
         is_long = {"command.createIndexes": "indexer", "secs_running": {"$gt": MIN_LONG_WRITE_S}}
         wait_for_mongodb(lambda: database.root.admin.command({"currentOp": 1, **is_long})["inprog"])
 
-        plan = database.call("plan", "step-down")
+        assert "The run first waits up to 1 min for transaction by checkout" in database.call("plan", "step-down")
+        plan = database.call("plan", "step-down", *NO_WAIT)
         assert "long writes on db1: " in plan
         assert "long retryable writes on db1: update on shop.batch by batch" in plan
         assert "open transactions on db1: transaction by checkout" in plan
         assert "index builds on db1: createIndexes on shop.indexer by indexer" in plan
-        result = database.call("run", "step-down", "--reason", "test", "--yes").splitlines()[-1]
+        result = database.call("run", "step-down", *NO_WAIT, "--reason", "test", "--yes").splitlines()[-1]
         for text in (plan, result):
             assert [name for name in names if f"by {name} (" in text] == list(names[:5])
 

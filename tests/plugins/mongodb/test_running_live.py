@@ -193,7 +193,9 @@ async def test_the_duration_includes_the_wait_for_secondaries(database: Database
         [write] = (await session.plugins.replica_set.list_operations("db1")).operations
         unfinished = await session.plugins.replica_set.list_open_writes("db1")
     assert write.duration_s > 0.3
-    assert unfinished.writes == (), "a step-down would not cut it off"
+    [waiting] = unfinished.writes  # its change is made, but a step-down would give its client an error
+    assert (waiting.id, waiting.command, waiting.collection) == (write.id, "insert", "vault.items")
+    assert waiting.duration_s >= write.duration_s
 
 
 @pytest.mark.slow
