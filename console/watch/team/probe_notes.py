@@ -1,11 +1,11 @@
 """Tells the other consoles how often this one probes, and reads the same of them."""
 
 import asyncio
-import secrets
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Annotated
+from uuid import uuid4
 
 import msgspec
 
@@ -20,7 +20,6 @@ FORMAT_VERSION = 1
 MIN_INTERVAL_S = 2.0
 FIRST_NOTE_DELAY_S = 5.0
 """A short command has ended by then, and so opens no further connection."""
-CONSOLE_ID_BYTES = 8
 
 
 class ProbeNote(Immutable, kw_only=True):
@@ -44,7 +43,7 @@ class ProbeNotes:
         self._store = store
         self._list_own_intervals = list_own_intervals
         self._get_interval_s = get_interval_s
-        self._console_id = secrets.token_hex(CONSOLE_ID_BYTES)
+        self._console_id = uuid4().hex
         self._first_read_requested = asyncio.Event()
 
     def request_first_read(self) -> None:
