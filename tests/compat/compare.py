@@ -3,6 +3,8 @@
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
+from console.base.values.reason import from_stored_text
+
 Shape = dict[str, list[str]]
 """The types that a script finds at each path of a document; `absent` where the key is not always there."""
 
@@ -34,6 +36,8 @@ def lost(old: Any, new: Any, path: str = "$") -> list[str]:
         return [one for key in old for one in lost(old[key], new.get(key, "absent"), f"{path}.{key}")]
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         return [one for place, item in enumerate(old) for one in lost(item, new[place], f"{path}[{place}]")]
+    if isinstance(old, str) and isinstance(new, str) and from_stored_text(old) == from_stored_text(new):
+        return []  # a reason is stored with its code, and compared by its words
     return [] if old == new else [f"{path}: {old!r} became {new!r}"]
 
 
