@@ -110,7 +110,9 @@ class Poller:
         self._members_requested = asyncio.Event()
         self._activated = asyncio.Event()
         self._checks = BalancerCheckTracker()
-        self._probe_notes = ProbeNotes(store, self._list_probe_intervals, lambda: self.metrics_interval_s)
+        self._probe_notes = ProbeNotes(
+            store, self._list_probe_intervals, lambda: self.metrics_interval_s, lambda: self._activity.is_idle
+        )
         self.inspector = Inspector(lambda: self._readers, self._put, self._read_stamp)
 
     async def __aenter__(self) -> Poller:

@@ -1,6 +1,7 @@
 """Tells the other consoles how often this one probes, and reads the same of them."""
 
 import asyncio
+import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -18,6 +19,11 @@ from console.watch.team.summaries import compute_digest
 
 FORMAT_VERSION = 1
 MIN_INTERVAL_S = 2.0
+IDLE_INTERVAL_S = 30.0
+"""How long the note of an idle console lasts, and how often that console reads while it has seen no other one.
+
+Its probes can only become more frequent. In both cases, old knowledge therefore subtracts too few successes.
+"""
 FIRST_NOTE_DELAY_S = 5.0
 """A short command has ended by then, and so opens no further connection."""
 
@@ -39,11 +45,15 @@ class ProbeNotes:
         store: ObservationStore,
         list_own_intervals: Callable[[], Mapping[str, float]],
         get_interval_s: Callable[[], float],
+        is_idle: Callable[[], bool],
     ) -> None:
         self._store = store
         self._list_own_intervals = list_own_intervals
         self._get_interval_s = get_interval_s
+        self._is_idle = is_idle
         self._console_id = uuid4().hex
+        self._alone_until_s = -math.inf
+        """Until when an idle console relies on a read that has found no other console."""
         self._first_read_requested = asyncio.Event()
 
     def request_first_read(self) -> None:
@@ -58,7 +68,8 @@ class ProbeNotes:
         with suppress(TimeoutError):
             await asyncio.wait_for(self._first_read_requested.wait(), FIRST_NOTE_DELAY_S)
         while True:
-            await self._read(port, probes)
+            if not self._is_idle() or time.monotonic() >= self._alone_until_s:
+                await self._read(port, probes)
             await asyncio.sleep(self._interval_s)
 
     async def show_forever(self, port: ShowsNotes) -> None:
@@ -68,7 +79,7 @@ class ProbeNotes:
             if self._are_probes_counted and (intervals := self._list_own_intervals()):
                 with suppress(Refused):
                     note = encode_note(self._store.layout.cluster, self._console_id, intervals)
-                    await port.show_note(note, self._interval_s)
+                    await port.show_note(note, IDLE_INTERVAL_S if self._is_idle() else self._interval_s)
             await asyncio.sleep(earliest_s - time.monotonic())
 
     @property
@@ -87,6 +98,7 @@ class ProbeNotes:
             schedules = decode_notes(await port.list_notes(), self._store.layout.cluster, probes)
             others = tuple(schedule for schedule in schedules if schedule.console_id != self._console_id)
             self._store.set_team_probes(others, time.monotonic())
+            self._alone_until_s = -math.inf if others else time.monotonic() + IDLE_INTERVAL_S
 
 
 def identify_probe(cluster: str, probe: str) -> str:
