@@ -1,7 +1,8 @@
 """What a plan costs on the lab while it is open and nobody touches it, beside the dashboard.
 
 `python -m tests.bench.open_plan [ACTION…]` prints only this, in about a minute and a half. Each screen has a console of
-its own, and all run at the same time, so that a noisy minute hits all of them.
+its own, and all run at the same time, so that a noisy minute hits all of them. They need an otherwise quiet machine:
+a console or a lab that gets too little CPU time misses answers, and its plan is then refused.
 """
 
 import asyncio
@@ -84,7 +85,9 @@ async def _measure_screen(screen: str, app: Any) -> tuple[float, float, str]:
     )
     if screen == DASHBOARD or app.screen.query_one("#go").display:
         return own, commands, ""
-    return own, commands, app.screen.query_one("#state").get_content(app.size.width).plain.strip()
+    state = app.screen.query_one("#state").get_content(app.size.width).plain.strip()
+    failed = (f"{check.name}: {check.actual}" for check in app.screen._shown.latest.blocking_checks)
+    return own, commands, "; ".join((state, *failed))
 
 
 def _read_cpu_times_s() -> tuple[float, float]:
