@@ -1190,10 +1190,11 @@ def test_the_card_does_not_end_a_downtime_after_a_drain() -> None:
 
 def test_the_rollback_of_a_decommission_names_a_way_on_that_works() -> None:
     runbook = FollowRunbook("decommission", {"server": "app1", "member": "db3"})
-    events = [Interrupt(7), runbook, Recover(rolls_back=True), Wait(6), Recover()]
+    events = [Interrupt(8), runbook, Recover(rolls_back=True), Wait(6), Recover()]
     timeline = play(Scenario(Site(), events))
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story
+    assert "Remove db3 from the replica set: done" in story, story
     assert "set `spare = true`" in story
     assert story.endswith("the runbook has finished"), story
     assert timeline.world.replica_set.members["db3"].is_electable
