@@ -1153,6 +1153,19 @@ CASES = {
         ],
         "run add-server app9: DEGRADED",
     ),
+    "a server is changed, and the other load balancer has deleted it only at run time": (
+        Site(),
+        [
+            Act("remove-server", "app3", TEMPORARY),
+            Fault("power cut", "lb1", duration_s=5),
+            Wait(30),
+            Act("maint", "app3"),
+            Act("ready", "app3"),
+            Act("set-weight", "app3", {"weight": "50"}),
+            Act("remove-server", "app3"),
+        ],
+        "Set the weight of app3 to 50: done",
+    ),
 }
 
 
@@ -1210,3 +1223,12 @@ def test_the_last_regular_server_is_drained_only_to_a_backup_that_works(fault: s
     assert timeline.violation is None, story
     assert timeline.world.has_clients(timeline.world.nodes["app3"]) is (not fault), story
     assert timeline.world.measure_service()["app"] == 1, story
+
+
+def test_an_addition_also_lasts_where_the_server_was_added_only_at_run_time() -> None:
+    temporary = Act("add-server", "app9", {**TEMPORARY, "hold": "1s"})
+    events = [temporary, Fault("power cut", "lb1", duration_s=5), Wait(30), Act("add-server", "app9", {"hold": "1s"})]
+    timeline = play(Scenario(Site(server_count=2), events))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert story.count("Add app9 to the backends: done") == 2, story

@@ -26,8 +26,8 @@ from console.change.actions.preparation import begin_with_preparation, make_prep
 from console.change.operations.nodes.preparation import restarts_new_node
 from console.change.operations.nodes.prepare_option import PREPARE_PARAMETER, select_resume_parameters
 from console.change.operations.pools.abilities import check_capabilities, check_drains_are_kept
-from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec
-from console.change.operations.pools.persist_option import PERSIST_PARAMETER
+from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec, to_backend_server
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER, must_last
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold
@@ -129,6 +129,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     model = find_model(snapshot, like) if like else None
     entries = _make_entries(snapshot, server, model, int(parameters["weight"]))
     locations = [entry.location for entry in entries]
+    lasting = (*entries, *_list_temporary_entries(snapshot, server)) if entries else ()
+    written = [entry.location for entry in lasting] if must_last(snapshot, parameters) else locations
     preparation = make_preparation_steps(snapshot, target, "app", parameters)
     plan = Plan(
         title=f"Add {target} to the backends",
@@ -140,7 +142,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(() if restarts_new_node(preparation) else (check_health(snapshot, server),)),
             *check_balancers(snapshot),
             *check_drains_are_kept(snapshot, target, {location.balancer for location in locations}),
-            *_check_lines(snapshot, locations),
+            *_check_lines(snapshot, written),
         ),
         steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"]), like) if entries else (),
         state_fingerprint=(
@@ -154,7 +156,24 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     if model:
         plan = replace(plan, risks=tuple(list_lost_backup_risks(snapshot, model, entries)))
     plan = begin_with_preparation(plan, target, preparation)
-    return persist.persist_lines(plan, snapshot, locations, parameters, partial(_format_server_line, snapshot, entries))
+    return persist.persist_lines(plan, snapshot, written, parameters, partial(_format_server_line, snapshot, lasting))
+
+
+def _list_temporary_entries(snapshot: Snapshot, server: AppServer) -> Iterator[ServerSpec]:
+    """The entries that it already has, but that a reload would delete or disable. Their options mark only a backup."""
+    for entry in server.known_pool_entries:
+        backend = snapshot.find_backend(entry.balancer, entry.backend)
+        if backend is None or entry.is_slot:
+            continue
+        line = backend.line_written(entry.server)
+        if entry.dynamic or (line and line.is_disabled):
+            yield ServerSpec(
+                location=to_backend_server(entry),
+                address=entry.address,
+                weight=entry.weight,
+                options=backend.backup_option if entry.backup else "",
+                has_health_check=entry.checked,
+            )
 
 
 def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iterator[Check]:

@@ -10,6 +10,9 @@ For each entry, the first of these rules applies:
 `--persist no`, or `persist = false` in the cluster file, turns rules 3 and 4 off. A return still removes what a console
 has written. It removes a `disabled` of an administrator only with `--persist force`, and always names it.
 
+The rules also cover a load balancer that needs no change at run time. If the server was deleted there only at run time,
+a reload brings it back as its line says, so that line is changed too.
+
 Example: the state file never takes out the last server of a backend. So in a planned downtime, it keeps app1 and app2
 in maintenance by rule 2, and app3 is disabled in haproxy.cfg by rule 3.
 """
@@ -25,6 +28,7 @@ from console.change.operations.pools.configuration_operations import LineEdit, W
 from console.change.operations.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
 from console.change.operations.pools.operations import BackendServer, to_backend_server
 from console.change.operations.pools.persist_option import FORCE, LASTING_CHECK_NAME, PERSIST_PARAMETER, must_last
+from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan, Step, merge_checks
 from console.cluster.fault_tolerance.impact import RiskKind
@@ -67,6 +71,7 @@ def persist_withdrawal(plan: Plan, snapshot: Snapshot, server: AppServer, admin:
     if not must_last(snapshot, parameters):
         return plan
     volatile = [to_backend_server(entry) for entry in server.entries if not keeps_state(snapshot, entry, admin)]
+    volatile += list_deleted_entries(snapshot, server)
     edits, obstacles = _plan_edits(snapshot, volatile, lambda line, _: line.maint if line else None)
     for location in volatile:
         backend = _find_backend(snapshot, location)
@@ -91,6 +96,8 @@ def persist_return(plan: Plan, snapshot: Snapshot, server: AppServer, parameters
     by_hand = [] if hold and hold.is_persisted else list_disabled_by_hand(snapshot, server.entries)
     disabled = [entry for entry in server.entries if (line := _find_line(snapshot, entry)) and line.is_disabled]
     enabled = [to_backend_server(entry) for entry in disabled if is_forced or entry not in by_hand]
+    deleted = list_deleted_entries(snapshot, server)
+    enabled += [each for each in deleted if (line := _find_line(snapshot, each)) and line.is_disabled_by_console]
     edits, obstacles = _plan_edits(snapshot, enabled, lambda line, _: line.ready if line else None)
     for entry in server.entries:
         if entry in by_hand and not is_forced:
@@ -125,6 +132,24 @@ def persist_lines(
         step = make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits)
         plan = replace(plan, steps=(*plan.steps, step))
     return _report_obstacles(plan, obstacles, "reverts this change")
+
+
+def list_deleted_entries(snapshot: Snapshot, server: AppServer) -> list[BackendServer]:
+    """Where the server was deleted at run time, but still has its line.
+
+    Empty if it is in no backend. That plan is refused, and must not share the last step of a running removal.
+    """
+    if not server.entries:
+        return []
+    skipped = find_skipped_balancers(snapshot)
+    names = {server.name, *(entry.server for entry in server.entries if not entry.is_slot)}
+    return [
+        BackendServer(balancer.name, backend.name, name)
+        for balancer in snapshot.balancers
+        for backend in balancer.pools
+        for name in backend.missing
+        if name in names and balancer.name not in skipped and not backend.lasts
+    ]
 
 
 def list_disabled_by_hand[EntryT: (PoolMember, BackendServer)](

@@ -40,7 +40,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         notes=list_drain_notes(snapshot, server),
         hold=PlannedHold(admin_state=Admin.READY),  # a deleted server needs no hold
     )
-    configured = (to_backend_server(entry) for entry in server.entries if not entry.dynamic)
+    configured = [to_backend_server(entry) for entry in server.entries if not entry.dynamic]
+    configured += persist.list_deleted_entries(snapshot, server)
     return persist.persist_lines(plan, snapshot, configured, parameters, lambda line, _: None)
 
 

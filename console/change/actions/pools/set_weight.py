@@ -46,10 +46,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     wanted = int(parameters["weight"])
     before = tuple((to_backend_server(entry), entry.weight) for entry in server.entries)
     entries = pool.list_backend_entries(server)
-    weights = dict.fromkeys(entries, wanted)
+    deleted = persist.list_deleted_entries(snapshot, server)
+    weights = dict.fromkeys((*entries, *deleted), wanted)
     label = str(wanted)
     if wanted == AUTO_WEIGHT:
-        weights = {entry: pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in entries}
+        weights = {entry: pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in weights}
         label = "that of the other servers"
     after = tuple((entry, weights[entry]) for entry in entries)
     step = Step(
@@ -73,7 +74,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
     configured = {to_backend_server(entry): entry.written_weight for entry in server.entries if not entry.dynamic}
     differing = (location for location, weight in configured.items() if weight != weights[location])
-    return persist.persist_lines(plan, snapshot, differing, parameters, edit_line)
+    return persist.persist_lines(plan, snapshot, (*differing, *deleted), parameters, edit_line)
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

@@ -171,6 +171,67 @@ def test_a_server_missing_on_one_load_balancer_is_added_only_there() -> None:
     assert [(e.location.balancer, e.location.backend) for e in op.server_specs] == [("lb2", "app"), ("lb2", "web")]
 
 
+def list_new_lines(made: Plan) -> dict[tuple[str, str], str | None]:
+    edits = (edit for step in made.steps if isinstance(step.op, WriteConfigLines) for edit in step.op.edits)
+    return {(edit.location.balancer, edit.location.backend): edit.after for edit in edits}
+
+
+def added_at_run_time(snapshot: Snapshot, balancer: str) -> Snapshot:
+    for backend in ("app", "web"):
+        snapshot = with_backend(snapshot, balancer, backend, written=())
+    return with_pools(snapshot, "app2", balancer=balancer, dynamic=True, written_weight=None, weight=40)
+
+
+def deleted_at_run_time(snapshot: Snapshot, balancer: str) -> Snapshot:
+    for backend in ("app", "web"):
+        snapshot = with_backend(snapshot, balancer, backend, missing=("app2",))
+    return without(snapshot, "app2", balancer=balancer)
+
+
+def test_add_server_writes_the_line_where_the_server_was_added_only_at_run_time() -> None:
+    snapshot = without(added_at_run_time(calm(), "lb2"), "app2", balancer="lb1")
+    lines = list_new_lines(added(snapshot, "app2"))
+    assert lines["lb2", "app"] == lines["lb2", "web"] == "server app2 10.0.1.12:8080 check weight 40"
+    assert not list_new_lines(added(snapshot, "app2", persist="no"))
+    unwritable = with_backend(snapshot, "lb2", "app", refuses_lines="it is read-only")
+    assert "the next reload of lb2 reverts this change" in [risk.text for risk in added(unwritable, "app2").risks]
+
+
+@pytest.mark.parametrize(
+    ("action", "given", "ending"),
+    [
+        ("remove-server", {}, "None"),
+        ("set-weight", {"weight": 30}, "weight 30"),
+        ("drain", {}, "disabled"),
+        ("maint", {}, "disabled"),
+    ],
+)
+def test_the_line_is_changed_where_the_server_was_deleted_only_at_run_time(
+    action: str, given: dict[str, int], ending: str
+) -> None:
+    snapshot = deleted_at_run_time(calm(), "lb2")
+    lines = list_new_lines(plan(snapshot, action, "app2", **given))
+    assert sorted(lines) == PLACES
+    assert all(str(line).endswith(ending) for line in lines.values())
+    assert not list_new_lines(plan(snapshot, action, "app2", persist="no", **given))
+    down = with_balancer(snapshot, "lb2", health=Health.DOWN, reason="connection refused")
+    assert sorted(list_new_lines(plan(down, action, "app2", **given))) == PLACES[:2]
+
+
+def test_ready_enables_the_line_that_maint_has_disabled_for_a_deleted_entry() -> None:
+    snapshot = deleted_at_run_time(calm(), "lb2")
+    for step in plan(snapshot, "maint").steps:
+        snapshot = step.op.predict_snapshot(snapshot)
+    assert sorted(list_new_lines(plan(snapshot, "ready"))) == PLACES
+
+
+def test_a_repeated_addition_or_removal_is_not_reported_as_done_while_a_reload_would_revert_it() -> None:
+    assert added(added_at_run_time(added_at_run_time(calm(), "lb1"), "lb2"), "app2").blocking_checks
+    removal = plan(deleted_at_run_time(deleted_at_run_time(calm(), "lb1"), "lb2"), "remove-server")
+    assert removal.blocking_checks
+    assert not removal.steps
+
+
 def test_an_unknown_spare_server_is_refused_with_the_closest_name() -> None:
     with pytest.raises(PlanError, match=r"no spare application server 'ap4'; did you mean 'app4'\? there are: app4"):
         added(target="ap4")
