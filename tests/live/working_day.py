@@ -4,9 +4,10 @@
 import json
 import re
 import signal
+import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from console.tui.widgets.fields import CONFIRM_DELAY_S
@@ -17,6 +18,7 @@ CTRL_O, BACKSPACE = "\x0f", "\x7f"
 REASON = "routine"
 RUN_TIMEOUT_S = 300.0
 RUNBOOK_TIMEOUT_S = 1000.0
+QUIT_TIMEOUT_S = 60.0
 STEADY_S = 8.0
 KEY_TIMEOUT_S = 15.0
 UNCHECKED = re.compile(r"not\s+(checked|read\s+yet)", re.IGNORECASE)
@@ -142,7 +144,8 @@ class Console(Terminal):
             self.wait_for("Stay(?= +Leave)", bold=True)
             self.type(TAB)
             self._press_button("Stay +Leave")
-        self.read_during(self.process.wait, RUN_TIMEOUT_S)
+        with suppress(subprocess.TimeoutExpired):  # the screen then shows why
+            self.read_during(self.process.wait, QUIT_TIMEOUT_S)
         assert (self.process.returncode, "Traceback" in self.output) == (0, False), self.screen
 
     @contextmanager

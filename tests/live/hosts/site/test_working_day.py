@@ -88,6 +88,7 @@ def drain_and_return_server(site: Site, console: Console) -> None:
 def change_members(site: Site, operator: Operator, console: Console, access: str) -> None:
     console.run_action("step-down db1")
     assert site.database.find_primary() != "db1"
+    console.run_action("unfreeze db1")
     break_ssh_connections(site, operator)
     elect_preferred_primary(site, console)
 
