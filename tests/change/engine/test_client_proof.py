@@ -352,5 +352,6 @@ async def test_a_change_is_not_continued_if_writes_had_stopped_before_it(
     async with open_quiet_site(tmp_path) as session:
         SITE.stop("db1", "db2")
         await asyncio.sleep(30)
+        SITE.world.set_sessions("app2", 1)  # otherwise the run can reach its end before the next probe
         run = await start_as_person(session, "maint", "app2")
         assert "`watchkeeper journal undo" in await finish(run, Outcome.PARTIAL)
