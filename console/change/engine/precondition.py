@@ -77,7 +77,7 @@ class StepGate:
             return bool(self._run.stopped_by or is_worse)
 
         await self._cluster.poller.inspect(question)
-        if judged_steps and not step.op.is_wait:  # a wait sends nothing, so the regular reads of a run are enough
+        if judged_steps:
             await self._read_for_step(number, step)
         return await wait_until(
             find_problem, PRECONDITION_TIMEOUT_S, holds=lambda problem: not problem, stop=should_stop
