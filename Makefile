@@ -118,7 +118,7 @@ programs: $(READY)  ## download mongod and haproxy unless they are installed, an
 
 $(TOOLS)/.ready: Makefile  # tools with dependencies of their own, which the console does not need
 	$(PYTHON) -m venv $(TOOLS)
-	$(TOOLS)/bin/python -m pip install --quiet uv==0.14.0 cyclonedx-bom==9.0.2 pip-audit==2.10.1 conda-pack==0.9.2
+	$(TOOLS)/bin/python -m pip install --quiet uv==0.14.1 cyclonedx-bom==9.0.2 pip-audit==2.10.1 conda-pack==0.9.2
 	@touch $@
 
 dist: $(TOOLS)/.ready  ## dist/: the wheel, and an archive with its own Python for Linux x86-64; needs micromamba
