@@ -197,6 +197,22 @@ def test_add_server_writes_the_line_where_the_server_was_added_only_at_run_time(
     assert "the next reload of lb2 reverts this change" in [risk.text for risk in added(unwritable, "app2").risks]
 
 
+def test_a_backup_that_was_added_at_run_time_is_written_as_a_backup() -> None:
+    snapshot = with_pools(added_at_run_time(calm(), "lb2"), "app2", balancer="lb2", backup=True)
+    for backend in ("app", "web"):
+        snapshot = with_backend(snapshot, "lb2", backend, backup_option="backup")
+    lines = list_new_lines(added(without(snapshot, "app2", balancer="lb1"), "app2"))
+    assert "backup" in str(lines["lb2", "app"]).split()
+
+
+def test_add_server_enables_a_line_that_a_console_has_disabled_where_the_server_is_ready() -> None:
+    [write] = (step.op for step in plan(calm(), "maint").steps if isinstance(step.op, WriteConfigLines))
+    snapshot = without(write.predict_snapshot(calm()), "app2", balancer="lb1")
+    lines = list_new_lines(added(snapshot, "app2"))
+    assert str(lines["lb2", "app"]).startswith("server app2 ")
+    assert "disabled" not in str(lines["lb2", "app"])
+
+
 @pytest.mark.parametrize(
     ("action", "given", "ending"),
     [
