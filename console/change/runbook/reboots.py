@@ -68,6 +68,17 @@ def make_reboot_question(snapshot: Snapshot, task: StageTask) -> RebootNeedQuest
     return RebootNeedQuestion(task.list_action_targets(snapshot)[0]) if is_automatic else None
 
 
+def explain_reboot(snapshot: Snapshot, task: StageTask) -> str:
+    """Why an automatic reboot takes place (rule 4); empty for other stages, and for one that was asked for."""
+    if (question := make_reboot_question(snapshot, task)) is None:
+        return ""
+    inspection = snapshot.get_inspection(question)
+    result = inspection.verification
+    if result and result.is_passed is False:
+        return f"a reboot is due: {result.detail}"
+    return f"a reboot may be due: {result.detail if result else inspection.problem}"
+
+
 def warn_of_own_reboot(snapshot: Snapshot, nodes: list[str]) -> str:
     """Why a person must confirm the reboot of the machine with these nodes; empty if nobody must (rule 4)."""
     names = [*list_nodes_in_service(snapshot, nodes[0]), *list_possible_nodes_in_service(snapshot, nodes[0])]

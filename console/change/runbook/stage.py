@@ -54,6 +54,7 @@ from console.change.runbook.progress import encode_reversal, read_change_records
 from console.change.runbook.read_ahead import ReadAhead
 from console.change.runbook.reboots import (
     explain_needless_reboot,
+    explain_reboot,
     find_reboot_refusal,
     list_nodes_to_reboot,
     make_reboot_question,
@@ -126,6 +127,8 @@ class StageRunner:
                 await self._context.record_stage_end(task, "left out", reason)
                 yield RunbookEvent(kind="left out", task=task, message=reason)
                 return
+            if reason := explain_reboot(self._session.snapshot, task):
+                yield RunbookEvent(kind="check", task=task, message=reason)
             task = convert_to_manual_task(task, snapshot, progress)
         async for event in self._do_work(task, undo_id):
             yield event

@@ -1,6 +1,7 @@
 """rolling-patch with a command, and one confirmation for a whole runbook."""
 
 import asyncio
+import re
 from pathlib import Path
 
 import pytest
@@ -71,6 +72,14 @@ async def test_it_reboots_if_that_is_due_or_asked_for(
     async with open_site(tmp_path) as session:
         run, _ = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3", reboot=mode))
     assert (run.progress.outcome, "app3: reboot" in hosts.log) == ("done", is_rebooted)
+
+
+async def test_an_automatic_reboot_says_why(tmp_path: Path, hosts: SimulatedHosts) -> None:
+    hosts.work = install_kernel
+    async with open_site(tmp_path) as session:
+        _, moments = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3"))
+    [reason] = (moment.message for moment in moments if moment.kind == "check" and moment.message)
+    assert re.fullmatch(r"a reboot is due: kernel \S+ is installed, but \S+ runs", reason)
 
 
 async def test_a_patch_that_changes_the_series_stops_the_run(tmp_path: Path, hosts: SimulatedHosts) -> None:
