@@ -206,13 +206,9 @@ class RunbookDriver:
             self.change_run_id = ""
         if event.action_event is not None:
             self.change_run_id = event.action_event.run_id
-        self._count_clients(event)
+        if self._clients:
+            self._clients.add_event(event, self._get_snapshot)
         self.change_signal.publish(self)
-
-    def _count_clients(self, event: RunbookEvent) -> None:
-        change = event.action_event.client_impact if event.action_event else None
-        if self._clients and (change or event.kind in ("stage", "problem", "stopped", "finished")):
-            self._clients.add_period(read_service(self._get_snapshot()), change)
 
     def _enter_stage(self, task: StageTask, restart: bool) -> None:
         if restart or self.task is None or task.key != self.task.key:

@@ -153,6 +153,15 @@ def test_a_complete_run_is_in_the_journal(tmp_path: Path, folder: Path, memory: 
     assert kinds.index("runbook.reached") < kinds.index("plan.confirmed") < kinds.index("runbook.finished")
 
 
+def test_a_run_says_what_clients_got_in_all_stages_before_its_outcome(tmp_path: Path, memory: str) -> None:
+    words = ("--reason", "a test", "--confirm", "runbooks", "--cluster", memory)
+    code, out, _ = watchkeeper(tmp_path, "runbook", "run", "move-primary", "--param", "to=db2", *words)
+    total, outcome = out.splitlines()[-2:]
+    assert (code, outcome.endswith(": done")) == (0, True), out
+    assert total.startswith("  Clients in all stages: "), out
+    assert "writes paused for " in total
+
+
 def test_the_journal_shows_the_records_of_a_runbook_in_one_short_line_each(
     tmp_path: Path, folder: Path, memory: str
 ) -> None:

@@ -1,10 +1,12 @@
 """What clients have got during a runbook, in the words of a single change."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from msgspec.structs import replace
 
-from console.change.values.client_impact import ClientImpact, ServiceReading, compare_readings
+from console.change.runbook.operator import RunbookEvent
+from console.change.values.client_impact import ClientImpact, ServiceReading, compare_readings, read_service
+from console.cluster.snapshot import Snapshot
 
 
 class ClientTally:
@@ -14,6 +16,12 @@ class ClientTally:
         self._first_reading = first_reading
         self._last_reading = first_reading
         self._periods: list[ClientImpact] = []
+
+    def add_event(self, event: RunbookEvent, get_snapshot: Callable[[], Snapshot]) -> None:
+        """End a period at the end of each change, at the beginning of each stage, and wherever the run can end."""
+        change = event.action_event.client_impact if event.action_event else None
+        if change or event.kind in ("stage", "problem", "stopped", "finished"):
+            self.add_period(read_service(get_snapshot()), change)
 
     def add_period(self, reading: ServiceReading, change: ClientImpact | None = None) -> None:
         """End a period. A `change` that ends it has measured more than two readings can."""

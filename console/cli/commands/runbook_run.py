@@ -14,10 +14,12 @@ from console.base.values.text import clean
 from console.change.engine.run import Confirmation
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook import Runbook
+from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.context import require_journal
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, RunbookEvent, StageQuestion
 from console.change.runbook.progress import has_changed_something
+from console.change.values.client_impact import read_service
 from console.cli.commands.change import (
     EXIT_CODES,
     EXIT_NEEDS_MANUAL_CHECK,
@@ -181,9 +183,11 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
     `purpose` is the outcome for which the command was given.
     """
     printed_output: Sequence[str] = ()
+    clients = ClientTally(read_service(session.snapshot))
     async with aclosing(run.execute()) as events:
         with stop_on_signals(run.stop):
             async for event in events:
+                clients.add_event(event, lambda: session.snapshot)
                 step_event = event.action_event
                 if step_event and not as_json:
                     with ignore_output_errors():
@@ -191,6 +195,8 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
                 if step_event and step_event.is_minor:
                     continue
                 with ignore_output_errors():
+                    if event.kind in ("finished", "stopped") and clients.summary and not as_json:
+                        echo(f"  Clients in all stages: {clean(clients.summary, limit=1000)}")  # the outcome is last
                     _print_progress(event, run, as_json)
                 if step_event and step_event.choices:
                     for change in (change for change in session.open_runs if change.id == step_event.run_id):
