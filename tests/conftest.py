@@ -10,6 +10,7 @@ from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Protocol
 
 import hypothesis
 import pytest
@@ -111,6 +112,8 @@ def _prepare_process(request: pytest.FixtureRequest) -> Iterator[None]:
     secrets._SECRET_VALUES.clear()  # an earlier test's password may be an ordinary word in the messages of this one
     tasks._FAILURES.clear()  # they are reported to every session of the process
     WORLDS_BY_NAME.clear()  # an earlier test may have changed a cluster of the same name
+    for protocol in Protocol.__subclasses__():
+        protocol._abc_caches_clear()  # `isinstance` remembers methods that an earlier test has patched into a class
     with pytest.MonkeyPatch.context() as patch:
         if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
             # A simulated node is silent because its test says so, never because this machine is busy.
