@@ -21,7 +21,7 @@ export PATH := $(PATH):$(NGINX_PREFIX)/bin:$(BALANCERS_PREFIX)/bin:$(CURDIR)/$(d
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help demo test check lint test-thorough test-live test-day test-hosts test-outages test-long bench snapshots \
-	documents site animation programs dist lock install-locked sbom audit clean
+	documents nearest-tests site animation programs dist lock install-locked sbom audit clean
 
 help:  ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -93,6 +93,9 @@ snapshots: $(READY)  ## approve the screens as they are now; look at each of the
 
 documents: $(READY)  ## write the generated parts of docs/
 	$(BIN)/python -m tests.documents
+
+nearest-tests: $(READY)  ## record which tests execute each module, so that CI finds the tests of a change
+	THOROUGH=sample $(PARALLEL_PYTEST) --numprocesses $$(($$(nproc) + 1)) -m "not live and not hosts and not slow" --record-nearest-tests
 
 $(SITE_TOOLS)/.ready: .ci/site/requirements.txt
 	$(PYTHON) -m venv $(SITE_TOOLS)

@@ -1,59 +1,58 @@
-"""The option `--changed-for SECONDS`: run the tests of what the last commits have changed, the newest change first.
+"""The option `--changed`: run only, or all but, the tests of what the last commits have changed.
 
-A change to `console/change/engine/holds.py` selects `tests/change/engine`, beginning with `test_holds.py`. A large
-change selects more than CI has time for, so the run ends after that many seconds, and prints how many tests are left.
+The tests of a changed file are, in this order:
+
+1. The file of tests with its name: `tests/change/engine/test_holds.py` for `console/change/engine/holds.py`.
+2. The files that `tests/nearest_tests.py` has recorded for it, which together execute all of its tested lines.
+3. If it has no such record, the other tests of its folder. That applies to a new module, a script and a runbook.
+
+The newest change is tested first, so that its mistakes are the first to be printed.
 """
 
 import subprocess
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.nearest_tests import read_nearest_tests
+
 COMMIT_COUNT = 20
 TESTS = Path("tests")
+CODE_SUFFIXES = (".py", ".sh", ".pl", ".toml")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--changed-for", type=float, metavar="SECONDS", help=__doc__.partition("\n")[0])
+    parser.addoption("--changed", choices=("only", "omit"), help=__doc__.partition("\n")[0])
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if (limit_s := config.getoption("changed_for")) is not None:
-        config.pluginmanager.register(ChangedTests(config, limit_s))
+    if choice := config.getoption("changed"):
+        config.pluginmanager.register(ChangedTests(config.rootpath, are_omitted=choice == "omit"))
 
 
 class ChangedTests:
-    """Selects and orders the tests, and ends the run at its time limit."""
+    """Selects and orders the files of tests."""
 
-    def __init__(self, config: pytest.Config, limit_s: float) -> None:
-        self._config = config
-        self._end_s = time.monotonic() + limit_s
-        self._finished_count = 0
+    def __init__(self, root: Path, *, are_omitted: bool) -> None:
+        files = dict.fromkeys(root / path for path in list_affected_tests(root))
+        self._position_by_file = {path: position for position, path in enumerate(files)}
+        self._are_omitted = are_omitted
 
-    @pytest.hookimpl(trylast=True)
-    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
-        root = self._config.rootpath
-        selections = list(dict.fromkeys(root / path for path in list_affected_tests(root)))
-        positions = {path: position for position, path in enumerate(selections)}
-        position_by_item = {}
-        for item in items:
-            if found := [positions[path] for path in (item.path, *item.path.parents) if path in positions]:
-                position_by_item[item] = min(found)
-        self._config.hook.pytest_deselected(items=[item for item in items if item not in position_by_item])
-        items[:] = sorted(position_by_item, key=position_by_item.get)
+    def _is_selected(self, path: Path) -> bool:
+        return (path in self._position_by_file) != self._are_omitted
 
-    def pytest_sessionstart(self, session: pytest.Session) -> None:
-        self._session = session
+    def pytest_ignore_collect(self, collection_path: Path) -> bool | None:
+        """Leave out the other files before they are imported, which takes longer than the tests of a small change."""
+        if collection_path.is_file() and not self._is_selected(collection_path):
+            return True
+        return None
 
-    def pytest_runtest_logfinish(self) -> None:
-        self._finished_count += 1
-        left_count = self._session.testscollected - self._finished_count
-        is_worker = hasattr(self._config, "workerinput")
-        if left_count > 0 and time.monotonic() > self._end_s and not is_worker:
-            exit_code = pytest.ExitCode.TESTS_FAILED if self._session.testsfailed else pytest.ExitCode.OK
-            pytest.exit(f"The time is up. `.ci/run all` also runs the {left_count} tests that are left.", exit_code)
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Iterator[None]:
+        items[:] = [item for item in items if self._is_selected(item.path)]  # a file that is named is always collected
+        yield
+        items.sort(key=lambda item: self._position_by_file.get(item.path, 0))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """Commits that change only documents select nothing, which is no failure."""
@@ -62,21 +61,34 @@ class ChangedTests:
 
 
 def list_affected_tests(root: Path) -> Iterator[Path]:
-    """Test files and folders, for the uncommitted changes and then for each of the last commits."""
+    """The files of tests for the uncommitted changes, and then for each of the last commits."""
+    nearest_tests = read_nearest_tests(root)
     uncommitted = _run_git(root, "diff", "--name-only", "HEAD")
     commits = _run_git(root, "log", "--name-only", f"--max-count={COMMIT_COUNT}", "--format=%x00").split("\0")
     for names in (uncommitted, *commits):
-        modules = [_find_place_in_tests(Path(name)) for name in names.split() if name.endswith((".py", ".sh", ".toml"))]
-        yield from (module.with_name(f"test_{module.stem.removeprefix('test_')}.py") for module in modules)
-        for module in modules:
-            folder = next(folder for folder in module.parents if (root / folder).is_dir())
-            if folder != TESTS:
-                yield folder
+        paths = [Path(name) for name in names.splitlines() if name.endswith(CODE_SUFFIXES)]
+        yield from map(_find_own_test, paths)
+        for path in paths:
+            if path in nearest_tests:
+                yield from nearest_tests[path]
+            elif not path.name.startswith("test_"):
+                yield from _list_tests_of_folder(root, path)
 
 
-def _find_place_in_tests(path: Path) -> Path:
-    """The path that a module would have below `tests`."""
-    return TESTS.joinpath(*path.parts[1:]) if path.parts[0] in ("console", "tests") else TESTS / path
+def _find_own_test(path: Path) -> Path:
+    """The path that the tests of this file would have. That of a file of tests is its own."""
+    parts = path.parts[1:] if path.parts[0] in ("console", "tests") else path.parts
+    return TESTS.joinpath(*parts).with_name(f"test_{path.stem.removeprefix('test_')}.py")
+
+
+def _list_tests_of_folder(root: Path, path: Path) -> list[Path]:
+    """The tests in the folder of this file's own test, or else in the nearest folder above it that has any."""
+    for folder in _find_own_test(path).parents:
+        if folder == TESTS:
+            break
+        if tests := sorted((root / folder).glob("test_*.py")):
+            return [test.relative_to(root) for test in tests]
+    return []
 
 
 def _run_git(root: Path, *arguments: str) -> str:

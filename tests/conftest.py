@@ -26,7 +26,7 @@ from tests.guard import guard_this_run
 from tests.live import scheduling
 from tests.virtual_time import use_virtual_time
 
-pytest_plugins = ["tests.changed"]
+pytest_plugins = ["tests.nearest_tests", "tests.changed", "tests.time_limit"]
 
 speed.collect_garbage_rarely()
 speed.remember_missing_sniffio()
