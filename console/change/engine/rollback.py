@@ -25,7 +25,7 @@ from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.change.values.plan import Step
 from console.change.values.proof import Proof, ProofResult
-from console.cluster.snapshot import ServiceState
+from console.cluster.snapshot import Admin, ServiceState, Snapshot
 
 
 class Rollback:
@@ -39,11 +39,25 @@ class Rollback:
         self._sender = sender
         self._guards = guards
         self._prover = prover
+        self._before_return: Snapshot | None = None
+        """The cluster right before a rollback gave its server clients again."""
 
     async def roll_back_all(
         self, last: int, unapplied: Container[int], *, is_requested: bool = False
     ) -> RollbackReport:
-        """Roll back this step and all before it. If an operator has requested that, each stop is judged again."""
+        """Roll back this step and all before it. If an operator has requested that, each stop is judged again.
+
+        A server that it has restarted and returned is as before only if it serves its clients.
+        """
+        report = await self._roll_back_steps(last, unapplied, is_requested=is_requested)
+        has_restarted = any(step.op.stopped_service for step in self._run.plan.steps[:last])
+        if self._before_return is None or not has_restarted or report.has_problems:
+            return report
+        if failure := await self._guards.service.watch_rolled_back_server(self._before_return):
+            report.add_failing_server(failure)
+        return report
+
+    async def _roll_back_steps(self, last: int, unapplied: Container[int], *, is_requested: bool) -> RollbackReport:
         plan = self._run.plan
         report = RollbackReport(plan, describe_copy_leftover(plan, last, self._cluster.poller.snapshot()))
         for number in plan.list_steps_to_roll_back(last):
@@ -90,6 +104,8 @@ class Rollback:
         """Roll back one step and verify it. Raises LockLost."""
         if problem := await self._guards.addresses.find_rejoin_problem(undo):
             return ProofResult(False, problem)
+        if undo.new_admin_state is Admin.READY:
+            self._before_return = self._cluster.poller.snapshot()
         description = f"roll back: {step.description}"
         answer = await self._sender.send(number, undo, description, step.timeout_s, rolls_back=True)
         began_s = time.monotonic()

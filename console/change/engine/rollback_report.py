@@ -44,6 +44,11 @@ class RollbackReport:
         """Add a step that may be in effect, and has no rollback."""
         self._problems.append(f"step {number} cannot be rolled back: {self._plan.steps[number - 1].undo_note}")
 
+    def add_failing_server(self, failure: str) -> None:
+        """Add that the target is in service again, but is not as before, because it fails its clients."""
+        self._problems.append(f"{self._plan.target} is not as before: {failure}")
+        self._advice = f"To take it out of service, run `watchkeeper run maint {self._plan.target}`"
+
     def add_remaining_steps(self, last: int, problem: str = "", advice: str = "") -> None:
         """Add this step and all before it, for which no rollback is tried."""
         steps = enumerate(self._plan.steps[:last], 1)

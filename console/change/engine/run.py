@@ -16,6 +16,7 @@ from console.change.engine.request_watch import RequestWatch
 from console.change.values.client_impact import ClientImpact
 from console.change.values.events import Event, EventKind
 from console.change.values.plan import Plan
+from console.cluster.availability.returned_server import ReturnedServer
 
 FINAL_EVENT_KINDS = {
     Outcome.REFUSED: EventKind.REFUSED,
@@ -44,6 +45,8 @@ class Confirmation(Immutable):
     """Measure the effect of the change on clients."""
     has_deadline: bool = False
     """`--deadline` was given, perhaps with its default value."""
+    is_repair: bool = False
+    """A runbook runs it to end a fault of its servers, so failing requests do not stop it."""
 
 
 class RunRefused(Exception):
@@ -104,6 +107,8 @@ class Run:
         """What clients got; set when its steps have ended, if that could be measured."""
         self.since_effect: RequestWatch | None = None
         """The requests since clients can notice its latest operation."""
+        self.returned_server: ReturnedServer | None = None
+        """The server to which it has given clients again."""
         self.find_write_gap_s: Callable[[float], float | None] = lambda _: None
         """The longest time between two test writes, if one has succeeded since this second (monotonic)."""
         self.drill_summary = ""

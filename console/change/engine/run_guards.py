@@ -27,9 +27,13 @@ class RunGuards:
         self.clients.record_baseline()
 
     async def measure_clients(self, *, has_failed_before: bool = False) -> ClientResult:
-        """What clients get now. A lasting outage that the operator has confirmed is reported, but is no failure."""
+        """What clients get now. A lasting outage that the operator has confirmed is reported, but is no failure.
+
+        Nor is the fault that a runbook repairs with this run.
+        """
         plan = self._run.plan
-        if is_outage_confirmed(plan) and not plan.is_impact_temporary:
+        is_lasting_outage = is_outage_confirmed(plan) and not plan.is_impact_temporary
+        if is_lasting_outage or self._run.confirmation.is_repair:
             result = await self.clients.report_only()
         else:
             result = await self.clients.measure(plan, has_failed_before=has_failed_before)

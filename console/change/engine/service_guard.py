@@ -18,6 +18,8 @@ accepted that harm, or the remaining work restores service. `cluster/availabilit
 7. Failing writes are ignored if the run does not concern the replica set, and has no change left to make.
 8. A server that returns is watched until it has answered some requests. If it fails its clients, it is taken out
    again. `cluster/availability/returned_server.py` defines that.
+9. A run with which a runbook repairs a fault of its servers is not stopped by failing requests. The counters may show
+   that fault only after its first step. Rule 8 still applies, and the runbook judges the site at its end.
 
 Example: `restart app2` has drained app2, and the other servers begin to fail under the load. By rule 1 the run ends
 before it stops app2. The same errors right after the step-down of `restart db1` are tolerated by rule 3.
@@ -74,15 +76,15 @@ class ServiceGuard:
         """The step whose proof has held in the latest evaluation."""
         self._since_proof = RequestWatch(poller)
         """The requests since that proof has begun to hold."""
-        self._returned: ReturnedServer | None = None
 
     @property
     def returned_server(self) -> ReturnedServer | None:
-        return self._returned
+        return self._run.returned_server
 
     def describe_server_failure(self) -> str:
         """How the server that this run has returned fails its clients; empty if it does not."""
-        return self._returned.describe_failure(self._poller.snapshot()) if self._returned else ""
+        server = self.returned_server
+        return server.describe_failure(self._poller.snapshot()) if server else ""
 
     def note_operation(self, op: Operation) -> None:
         """Call this before it is sent, so that rule 8 counts all requests after it."""
@@ -90,7 +92,19 @@ class ServiceGuard:
         snapshot = self._poller.snapshot()
         server = snapshot.find_server_of_service(plan.target)
         if op.new_admin_state is Admin.READY and returns_node(plan) and server:
-            self._returned = ReturnedServer(name=server.name, before=snapshot)
+            self._run.returned_server = ReturnedServer(name=server.name, before=snapshot)
+
+    async def watch_rolled_back_server(self, before: Snapshot) -> str:
+        """How the server that a rollback has restarted and returned fails its clients; empty if it does not.
+
+        A new process loads the files as they are now. `before` is the cluster right before the return.
+        """
+        server = before.find_server_of_service(self._run.plan.target)
+        if server is None or server.name in self._baseline.faults:
+            return ""
+        returned = ReturnedServer(name=server.name, before=before)
+        await self._wait_for_requests(returned)
+        return returned.describe_failure(self._poller.snapshot())
 
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
         """Call this after each evaluation of a step's proof."""
@@ -170,8 +184,8 @@ class ServiceGuard:
         if not self.can_be_cause():
             return ""
         # A node that returns is needed all the more if others fail.
-        if self._returned:
-            return self._returned.describe_failure(snapshot)
+        if self.returned_server:
+            return self.returned_server.describe_failure(snapshot)
         is_return = step.undo.interrupts_service or step.op.started_service or step.op.new_admin_state is Admin.READY
         own_nodes = list_service_nodes(snapshot.nodes, self._run.plan.target)
         if is_return and not any(map(ServiceOutcomes.from_snapshot(snapshot).faults.get, own_nodes)):
@@ -185,8 +199,8 @@ class ServiceGuard:
         self.tolerate_announced_outage(op)
         await self._addresses.wait_for_clients()
         has_started = self._note_started_server(steps[number - 1])
-        if self._returned and (has_started or op.new_admin_state is Admin.READY):
-            await self._wait_for_requests(self._returned)
+        if self.returned_server and (has_started or op.new_admin_state is Admin.READY):
+            await self._wait_for_requests(self.returned_server)
         if op.causes_election or op.stopped_service:  # clients notice these at the end of the step
             began_s = time.monotonic()
             self._run.since_effect = RequestWatch(self._poller)
@@ -221,7 +235,7 @@ class ServiceGuard:
         plan = self._run.plan
         if plan.effect is not Effect.START or not step.op.is_wait or not isinstance(step.proof, ServesTraffic):
             return False
-        self._returned = ReturnedServer(name=step.proof.server, before=self._poller.snapshot())
+        self._run.returned_server = ReturnedServer(name=step.proof.server, before=self._poller.snapshot())
         return True
 
     async def _wait_for_requests(self, server: ReturnedServer) -> None:
@@ -255,7 +269,7 @@ class ServiceGuard:
         if not returns_node(plan) or any(step.op.interrupts_service for step in unproved):
             return False
         unsent = [step.op for step in plan.steps[self._run.step :]]
-        if self._returned:  # such as the line that makes its return last
+        if self.returned_server:  # such as the line that makes its return last
             return bool(unsent)
         return any(op.started_service or op.new_admin_state is Admin.READY or op.moves_virtual_address for op in unsent)
 
@@ -273,11 +287,12 @@ class ServiceGuard:
         return bool(self._compare(snapshot)) or time.monotonic() < due_s
 
     def _compare(self, snapshot: Snapshot) -> str:
-        """What has got worse since the first step, apart from what rules 5 to 7 ignore; empty if nothing has."""
+        """What has got worse since the first step, apart from what rules 5 to 7 and 9 ignore; or nothing."""
         plan = self._run.plan
         if is_outage_confirmed(plan):
             return ""
-        ignored = set()
+        is_repair = self._run.confirmation.is_repair
+        ignored = {"requests"} if is_repair else set()
         changes_follow = any(not step.op.is_wait for step in plan.steps[self._run.step :])
         if not changes_follow and not plan.causes_election and not snapshot.find_member_of_service(plan.target):
             ignored.add("writes")  # this run cannot be their cause, and has nothing left to hold back
@@ -285,7 +300,7 @@ class ServiceGuard:
         action = find_action(plan.action)
         may_repair = plan.impact.is_harmless and not plan.reassurance
         repairs_servers = may_repair and action.tier != "replica_set" and not plan.impact.before.servers_up
-        if repairs_servers or action.repairs_replica_set:
+        if is_repair or repairs_servers or action.repairs_replica_set:
             ignored |= {
                 name for name, before in self._baseline.answers.items() if before.result is not SuccessState.YES
             }

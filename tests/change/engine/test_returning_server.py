@@ -4,6 +4,7 @@ import asyncio
 
 import click
 import pytest
+from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
 from console.cli.commands.change import follow_run
@@ -90,3 +91,31 @@ async def test_a_restarted_server_that_fails_stays_out_until_the_run_is_resumed(
         failing.clear()
         await finish(session.resume(run.id, NAMED))
         assert world.get_admin_states("app2") == {Admin.READY}
+
+
+@pytest.mark.parametrize("is_repaired", [False, True])
+async def test_a_restart_is_rolled_back_only_if_its_server_serves_again(
+    session: Session, world: World, is_repaired: bool
+) -> None:
+    failing = set()
+    async with send_traffic(session, world, failing.__contains__):
+        run = await start_as_person(session, "restart", "app2")
+        await reach(run, 5)
+        failing.add("app2")
+        await finish(run, Outcome.PARTIAL)
+        if is_repaired:
+            failing.clear()
+        message = await finish(session.undo(run.id, NAMED), Outcome.DONE if is_repaired else Outcome.UNKNOWN)
+    assert ("app2 is not as before: app2 has failed" in message) is not is_repaired
+
+
+async def test_a_repair_is_not_stopped_by_a_fault_that_shows_only_after_its_first_step(
+    session: Session, world: World
+) -> None:
+    await finish(await start_as_person(session, "maint", "app2"))
+    async with send_traffic(
+        session, world, lambda name: name == "app1" and world.get_admin_states("app2") == {Admin.READY}
+    ):
+        run = session.start(session.make_plan("ready", "app2"), replace(NAMED, is_repair=True))
+        assert await finish(run) == "Make app2 ready: done"
+    assert not run.stopped_by_guard
