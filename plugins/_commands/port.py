@@ -1,7 +1,8 @@
 """Starts commands that outlive their connection and the console, and reads what became of them.
 
 Each command has a folder on its machine. Creating that folder starts it, so it cannot be started twice. Every user
-can read its result there, as a colleague must after a takeover, but only the operator can read its output.
+can read its result there, as a colleague must after a takeover, but only the operator can read its output. The
+console removes the folder when it has recorded that result.
 """
 
 import math
@@ -25,6 +26,8 @@ from .facts import HostFact, StateFact
 FOLDER_PREFIX = "/var/tmp/watchkeeper-command-"
 START_SCRIPT = load_script(__file__, "start.sh")
 SUPERVISOR_SCRIPT = load_script(__file__, "supervise.sh")
+REMOVE_SCRIPT = 'rm -rf -- "$1"'
+"""It is sent to a shell, because sudo was asked only for that."""
 READ_DEADLINE_S = 10.0
 START_DEADLINE_S = 25.0
 OUTPUT_BYTES = 4000
@@ -52,9 +55,7 @@ class Commands:
         return host
 
     async def start(self, command: Command) -> None:
-        commands = self._make_runner(command.node)
-        if command.user:
-            commands = await make_root_runner(commands)
+        commands = await self._make_changing_runner(command)
         argv = _add_user(command)
         if not command.node:  # the local shell sets the locale C, which Ansible refuses
             argv = ("env", f"LC_ALL={os.environ.get('LC_ALL', '')}", *argv)
@@ -77,6 +78,24 @@ class Commands:
 
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
         return await self._make_runner(node).read_fact(StateFact(FOLDER_PREFIX + command_id, OUTPUT_BYTES))
+
+    async def remove_record(self, command: Command) -> None:
+        if not command.id.isalnum():  # its plan may come from the database
+            raise Refused("the ID of the command is damaged")
+        state, _ = await self.read_state(command.node, command.id)
+        if state.is_running:
+            raise Refused("the command is still running")
+        if not state.has_record:
+            return
+        commands = await self._make_changing_runner(command)
+        result = await commands.send_change(("sh", "-c", REMOVE_SCRIPT, "sh", FOLDER_PREFIX + command.id))
+        if result.status:
+            raise Refused(f"{commands.host_label}: {describe_failure(result)}")
+
+    async def _make_changing_runner(self, command: Command) -> CommandRunner:
+        """A runner with the rights of the owner of the command's folder. Raises Refused."""
+        commands = self._make_runner(command.node)
+        return await make_root_runner(commands) if command.user else commands
 
     async def _may_have_record(self, command: Command) -> bool:
         try:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from console.change.values.plan import Plan, Step
 from console.cluster.fault_tolerance.site_numbers import measure_redundancy
 from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.prediction import replace_named
 from console.cluster.snapshot import Admin, Snapshot
 
 
@@ -22,6 +23,18 @@ def predict_snapshot(snapshot: Snapshot, plan: Plan) -> Snapshot:
     if plan.effect.is_temporary:  # a service that is stopped and started again is as before
         lasting = [op for op in lasting if not (op.stopped_service or op.started_service)]
     return assess_snapshot(reduce(lambda before, op: op.predict_snapshot(before), lasting, snapshot))
+
+
+def predict_end_of_sessions(snapshot: Snapshot, plan: Plan) -> Snapshot:
+    """The snapshot in which the target of a plan that waits for its sessions has none where it is not ready."""
+    server = snapshot.find_app_server(plan.target)
+    if server is None or not any(step.proof.waits_for_sessions for step in plan.steps):
+        return snapshot
+    entries = tuple(
+        entry if entry.admin is Admin.READY else replace(entry, sessions=entry.sessions and 0, gets_late_requests=False)
+        for entry in server.entries
+    )
+    return replace(snapshot, app_servers=replace_named(snapshot.app_servers, server.name, entries=entries))
 
 
 def predict_operations(snapshot: Snapshot, steps: Iterable[Step]) -> Snapshot:

@@ -7,13 +7,17 @@
 """
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from math import inf
 
 from msgspec.structs import replace
 
+from console.base.values.outcome import Outcome
 from console.base.values.text import clean, join_names
 from console.change.actions.nodes import run_command
 from console.change.journal import Record, RunState, find_run
+from console.change.operations.commands.proofs import CommandStarted
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.runbook.command_lines import list_word_parameters
 from console.change.runbook.operator import StageTask
 from console.change.runbook.parameters import NUMERIC_TYPES, ParameterTable
@@ -21,7 +25,7 @@ from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.tables import CONSOLE_PLACE, TARGET_PARAMETER, StageTable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import find_machine, get_machine_name
-from console.cluster.snapshot.questions import CommandHostQuestion
+from console.cluster.snapshot.questions import CommandHostQuestion, CommandStateQuestion
 
 
 def list_host_questions(task: StageTask, snapshot: Snapshot) -> list[CommandHostQuestion]:
@@ -76,6 +80,31 @@ def _list_shared_parameters(task: StageTask, progress: RunbookProgress) -> Itera
         is_free_text = parameter.type not in NUMERIC_TYPES and not parameter.choices
         if parameter.name in used and is_free_text and task.values.get(parameter.name) != parameter.default:
             yield parameter
+
+
+def decode_start(run: RunState) -> CommandStarted | None:
+    """The proof of the start of the command that this run has; None if its plan cannot be read."""
+    try:
+        proofs = (step.proof for step in decode_plan(run.stored_plan).steps)
+    except PlanDecodeError:
+        return None
+    return next((proof for proof in proofs if isinstance(proof, CommandStarted)), None)
+
+
+def list_start_questions(runs: Iterable[RunState]) -> list[CommandStateQuestion]:
+    """What must be read for rule 4: only its machine knows of a start that the journal has not confirmed."""
+    return [start.question for run in runs if not run.verified_step_count and (start := decode_start(run))]
+
+
+def warn_of_earlier_start(run: RunState, snapshot: Snapshot) -> str:
+    """The warning of rule 4 for the earlier run of a command; empty if that has not started it."""
+    ending = run.message.removesuffix(".")
+    if run.verified_step_count:
+        return f"This command has been started before: {ending}."
+    start = decode_start(run)
+    if run.outcome is Outcome.REFUSED or (start and start.evaluate(snapshot, inf).is_unchanged):
+        return ""
+    return f"This command may have been started before: {ending}."
 
 
 def list_command_runs(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[tuple[str, RunState]]:

@@ -13,7 +13,7 @@ from console.change.operations.commands.operations import StartCommand
 from console.change.operations.commands.proofs import describe_place
 from console.change.operations.members.keep_away import plan_priority_hold
 from console.change.planning.data_wait import PlanFactory
-from console.change.planning.prediction import predict_snapshot
+from console.change.planning.prediction import predict_end_of_sessions, predict_snapshot
 from console.change.planning.registry import find_action
 from console.change.runbook.commands import convert_to_manual_task, list_host_questions
 from console.change.runbook.conditions import (
@@ -386,7 +386,7 @@ def _predict_action(task: StageTask, target: str, snapshot: Snapshot, planner: P
     after = predict_snapshot(_drop_ended_hold(snapshot, plan), plan)
     if hold := plan_priority_hold(plan, snapshot, format_user_at_host(), plan.title):  # a later start restores it
         after = replace(after, priority_holds=(hold, *after.priority_holds))
-    after = _predict_takeover(after, plan)
+    after = predict_end_of_sessions(_predict_takeover(after, plan), plan)
     result = replace(
         make_result("ok", f"{plan.title}: {plan.impact.grade}: {plan.impact.summary}", plan),
         election_count=(after.replica_set.term or 0) - (snapshot.replica_set.term or 0),

@@ -49,6 +49,7 @@ from console.change.runbook.operator import (
     find_task,
 )
 from console.change.runbook.progress import RunbookProgress, get_runbook_run, read_change_records, read_progress
+from console.change.runbook.resume_lock import lock_resumes
 from console.change.runbook.rollback import (
     explain_reverted_change,
     explain_unchecked_change,
@@ -115,18 +116,11 @@ class RunbookRun:
         """Resume a run that has not finished. Raises JournalError, PlanError or RunTakenOver."""
         journal = require_journal(session)
         check_no_runbook_is_running(session)
-        progress = read_progress(journal, id)
-        if progress.cluster != journal.cluster:
-            raise PlanError(f"{progress.summary}. It cannot be resumed on {journal.cluster}: select its cluster")
-        if work := session.team.find_run_of_others(id):
-            raise RunTakenOver(work)
-        if progress.is_finished:
-            raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
-        if progress.is_running_elsewhere:
-            pid = progress.owner_process.get("process.pid")
-            raise PlanError(f"{progress.summary}. It is running in another console: process {pid}. Continue it there")
-        run = cls(session, operator, progress)
-        await run._context.record(events.RunbookResumed())
+        with lock_resumes(journal, id):
+            progress = read_progress(journal, id)
+            _check_resumable(progress, session, journal.cluster)
+            run = cls(session, operator, progress)
+            await run._context.record(events.RunbookResumed())
         return run
 
     def confirm(self, dry_run: Sequence[DryRunStage]) -> None:
@@ -425,6 +419,20 @@ class RunbookRun:
         word = events.RUNBOOK_OUTCOME_WORDS.get(outcome, str(outcome))
         state = self._context.cluster_state
         await self._context.record(events.RunbookFinished(outcome=word, message=message, cluster_state=state))
+        await self._stage.command_folders.remove_recorded()
+
+
+def _check_resumable(progress: RunbookProgress, session: RunbookSession, cluster: str) -> None:
+    """Raises PlanError or RunTakenOver unless this console may resume the run."""
+    if progress.cluster != cluster:
+        raise PlanError(f"{progress.summary}. It cannot be resumed on {cluster}: select its cluster")
+    if work := session.team.find_run_of_others(progress.id):
+        raise RunTakenOver(work)
+    if progress.is_finished:
+        raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
+    if progress.is_running_elsewhere:
+        pid = progress.owner_process.get("process.pid")
+        raise PlanError(f"{progress.summary}. It is running in another console: process {pid}. Continue it there")
 
 
 def _choose_outcome(progress: RunbookProgress) -> tuple[Outcome, str]:

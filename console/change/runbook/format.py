@@ -123,6 +123,10 @@ class Runbook:
         """Whether a stage can need a person, as a command does if sudo refuses it."""
         return any(s.question or s.manual or s.runs_command for _, s in walk_stages("$", self.table.stages))
 
+    @property
+    def has_commands(self) -> bool:
+        return any(stage.runs_command for _, stage in walk_stages("$", self.table.stages))
+
     def choose_stage_kinds(self, values: Mapping[str, ParameterValue]) -> Runbook:
         """The runbook as it runs with these values: a stage without its command is a manual task."""
         has_commands = any(stage.has_command(values) for _, stage in walk_stages("$", self.table.stages))

@@ -38,6 +38,7 @@ from console.change.values.plan import Check, Plan
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import NOUN_BY_ROLE, find_machine
 from console.ports.protocols import LeaseStore
+from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.polling.polling import Poller
 from console.watch.team.board import TeamBoard
 
@@ -224,6 +225,8 @@ class StageQuestion(Immutable, kw_only=True):
     """Why the plan would return its node without the lease; empty if it would not."""
     cooldown_warning: str = ""
     """The recent change of the replica set that this run has not made; empty if the plan follows none."""
+    overrules_only_own_run: bool = False
+    """The hold that the plan ends was made by this run, before it was taken over."""
     shown_plan: ShownPlan | None = None
     """Follows the plan while the question is open; None for the stored plan of an interrupted run."""
     name_to_type: str | None = None
@@ -233,6 +236,13 @@ class StageQuestion(Immutable, kw_only=True):
     def text_to_type(self) -> str | None:
         """The name to type to continue; None if no name is required."""
         return self.required_confirmation.text_to_type if self.plan else self.name_to_type
+
+    @property
+    def targets_in_service(self) -> list[str]:
+        """The nodes for which this stage runs a command, although they are in service."""
+        if self.plan is None:
+            return []
+        return [name for name in self.plan.impact.exposed_nodes if name in (self.plan.target, *self.task.nodes)]
 
     @property
     def is_no_by_default(self) -> bool:
@@ -297,6 +307,8 @@ class RunbookSession(PlanningSession, Protocol):
 
     @property
     def poller(self) -> Poller: ...
+    @property
+    def plugins(self) -> PluginInstances: ...
     @property
     def journal(self) -> Journal | None: ...
     @property

@@ -81,6 +81,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """The run is being rolled back."""
     was_taken_over: bool = False
     """Its values have come through the database."""
+    former_operators: set[str] = msgspec.field(default_factory=set)
+    """Those from whom it was taken over."""
     owner_process: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """The process that started or resumed it."""
 
@@ -119,6 +121,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
             case events.RunbookEnd():
                 self.outcome = event.outcome
                 self.was_taken_over |= isinstance(event, events.RunbookTakenOver)
+                if event.former_owner:
+                    self.former_operators.add(event.former_owner)
         self.changed_nodes.update(event.changed_nodes or ())
         if event.is_compared:
             self.last_cluster_state = event.cluster_state or {}

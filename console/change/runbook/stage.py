@@ -20,10 +20,13 @@ from console.change.review.shown_plan import ShownPlan
 from console.change.runbook.approval import request_approval
 from console.change.runbook.certificates import check_served_certificate, get_served_fingerprint
 from console.change.runbook.cluster_state import capture_state, list_outside_changes, list_service_regressions
+from console.change.runbook.command_folders import CommandFolders
 from console.change.runbook.commands import (
     convert_to_manual_task,
     list_command_runs,
     list_host_questions,
+    list_start_questions,
+    warn_of_earlier_start,
     warn_of_shared_values,
 )
 from console.change.runbook.conditions import find_host, list_condition_questions
@@ -50,6 +53,7 @@ from console.change.runbook.operator import (
     StageTask,
 )
 from console.change.runbook.outside_changes import OutsideChangeWatcher
+from console.change.runbook.own_holds import overrules_only_own_run
 from console.change.runbook.progress import encode_reversal, read_change_records
 from console.change.runbook.read_ahead import ReadAhead
 from console.change.runbook.reboots import (
@@ -93,6 +97,7 @@ class StageRunner:
         """The operator accepts the present state, once."""
         self.confirmed_dry_run: Sequence[DryRunStage] = ()
         self.read_ahead = ReadAhead(context.session)
+        self.command_folders = CommandFolders(context)
         self._has_typed_consent = False
         self._reported_run_ids: set[str] = set()
         """The failed runs that the operator has seen in this console."""
@@ -101,10 +106,10 @@ class StageRunner:
     async def execute(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
         progress = self._progress
-        has_begun = any(
-            run.outcome is Outcome.DONE or not run.outcome.is_final for run in self._list_begun_commands(task)
-        )
-        await self._session.poller.inspect(*list_host_questions(task, self._session.snapshot))
+        begun = self._list_begun_commands(task)
+        has_begun = any(run.outcome is Outcome.DONE or not run.outcome.is_final for run in begun)
+        questions = list_host_questions(task, self._session.snapshot)
+        await self._session.poller.inspect(*questions, *list_start_questions(begun))
         await self._inspect(task, task.stage.unless)
         plans_change = bool(task.stage.planned_action) and not has_begun
         snapshot, postponed = await self._compare(task) if plans_change else (await self._read_before(task), ())
@@ -381,6 +386,7 @@ class StageRunner:
             warning=self._warn_of_command(task, target) if task.stage.runs_command else "",
             lease_warning=lease_warning,
             cooldown_warning=self._warn_of_cooldown(plan, resume_id),
+            overrules_only_own_run=overrules_only_own_run(plan, self._session.snapshot, self._progress),
         )
 
     async def _answer_plan(self, question: StageQuestion) -> Answer:
@@ -398,8 +404,8 @@ class StageRunner:
         """Why a person must confirm this very command or reboot; empty if nobody must."""
         snapshot = self._session.snapshot
         for run in self._list_begun_commands(task, target):
-            if run.run_id not in self._reported_run_ids:
-                return f"This command has been started before: {run.message.removesuffix('.')}."
+            if run.run_id not in self._reported_run_ids and (warning := warn_of_earlier_start(run, snapshot)):
+                return warning
         if task.stage.reboot and (
             nodes := list_nodes_to_reboot(self._progress.runbook, snapshot, task, self._progress)
         ):
@@ -435,7 +441,11 @@ class StageRunner:
             start = plan.steps[0].proof.evaluate(self._session.snapshot, inf)
             if start.is_data_missing:
                 raise StageError(f"it is unknown what became of the command: {start.message}. Retry when it answers")
+            was_started = any(run.verified_step_count for run in self._list_begun_commands(task, target))
             await self.close_commands(start.message)
+            if was_started:
+                problem = f"the command was started, but its result is lost: {start.message}"
+                raise StageError(f"{problem}. Check what it has done; a retry starts it a second time")
             raise StageError(f"the command was probably not started: {start.message}. A retry starts it")
         run = self._session.resume(run_id, Confirmation(self._progress.reason, plan.cluster), plan)
         async for event in self._follow_change(task, target, run, is_new=False):
@@ -502,6 +512,8 @@ class StageRunner:
             yield RunbookEvent(kind="event", task=task, action_event=run_event)
         outcome = await run.wait()
         self.current_run = None
+        if task.stage.runs_command:
+            await self.command_folders.remove_recorded()
         if outcome is not Outcome.DONE or run.stopped_by_guard:
             self._reported_run_ids.add(run.id)
             raise (PlanOutdated if run.was_plan_outdated else StageError)(run.events[-1].message)

@@ -10,7 +10,7 @@ import click
 
 from console.base.values.immutable import Immutable
 from console.base.values.outcome import Outcome
-from console.base.values.text import clean
+from console.base.values.text import clean, join_names
 from console.change.engine.run import Confirmation
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook import Runbook
@@ -66,7 +66,8 @@ class GivenAnswers(Immutable, kw_only=True):
     def find_unconfirmed_risk(self, question: StageQuestion) -> str:
         """Why these options do not confirm the plan of a stage, and which one would; empty if they do.
 
-        `--confirm` is given before any plan exists, so it cannot accept a loss of data or overrule a colleague.
+        `--confirm` is given before any plan exists, so it cannot accept a loss of data, overrule a colleague, or
+        run a command for a node that has clients.
         """
         task = question.task
         plan = question.required_confirmation.plan
@@ -77,7 +78,11 @@ class GivenAnswers(Immutable, kw_only=True):
         option = f"--accept {shlex.quote(task.label)}"
         if question.warning:
             return f"{question.warning} To accept that, resume the run with `{option}`"
-        if plan.impact.grade is SafetyGrade.UNSAFE or plan.overridden_hold_owner:
+        if names := question.targets_in_service:
+            problem = f"the command was not started, because clients can reach {join_names(names)}"
+            return f"{problem}. Resume the run when they cannot, or with `{option}` to run it anyway"
+        overrules_colleague = plan.overridden_hold_owner and not question.overrules_only_own_run
+        if plan.impact.grade is SafetyGrade.UNSAFE or overrules_colleague:
             return f"this plan {plan.risk_description}. To accept that, resume the run with `{option}`"
         if question.cooldown_warning and not self.skips_cooldown:
             return f"{question.cooldown_warning} Wait, or check the set and resume the run with --again"

@@ -276,6 +276,7 @@ def add_risks(impact: Impact, risks: Sequence[Risk]) -> Impact:
         summary=Abridged("; ".join(clauses), "; ".join(filter(None, map(abridge, clauses)))),
         is_irreversible=impact.is_irreversible or RiskKind.IRREVERSIBLE in kinds or bool(deleted),
         deleted=(*impact.deleted, *deleted),
+        exposed_nodes=(*impact.exposed_nodes, *(name for risk in risks for name in risk.exposed_nodes)),
     )
 
 

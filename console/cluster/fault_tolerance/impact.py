@@ -37,6 +37,8 @@ class Risk(Immutable):
     text: str
     deleted: tuple[str, ...] = ()
     """The names of the databases or files that it deletes."""
+    exposed_nodes: tuple[str, ...] = ()
+    """The nodes that are in service on the machine on which it runs a command."""
 
 
 class SafetyGrade(StrEnum):
@@ -73,12 +75,14 @@ class Impact(Immutable, kw_only=True):
     """It ends with the plan, although the target is not restarted."""
     deleted: tuple[str, ...] = ()
     """The names of the databases or files that it deletes."""
+    exposed_nodes: tuple[str, ...] = ()
+    """The nodes that are in service on the machine on which it runs a command."""
     is_harmless: bool = False
     """It takes nothing away that works now."""
 
     def is_worse_than(self, other: Impact) -> bool:
-        """Whether it deletes more than another impact, or has a worse grade or a further reason for it."""
-        if self.deletes_more_than(other):
+        """Whether it deletes or exposes more than another impact, or has a worse grade or a further reason for it."""
+        if self.deletes_more_than(other) or not set(self.exposed_nodes) <= set(other.exposed_nodes):
             return True
         if self.grade is not other.grade:
             return self.grade is SafetyGrade.UNSAFE or other.grade is SafetyGrade.SAFE

@@ -32,3 +32,6 @@ class CommandPort(Protocol):
 
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
         """Return its state, and the unmasked end of its output. Raises Refused if the host does not answer."""
+
+    async def remove_record(self, command: Command) -> None:
+        """Delete its result and its output from its machine. Raises Refused, also while it runs, or Unclear."""

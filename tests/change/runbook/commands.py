@@ -61,6 +61,7 @@ class SimulatedHosts:
     """Does what a command does, and returns its exit code."""
     started: list[Command] = field(default_factory=list)
     exit_codes: dict[str, int] = field(default_factory=dict)
+    removed_ids: set[str] = field(default_factory=set)
     silent_nodes: set[str] = field(default_factory=set)
 
     @property
@@ -88,14 +89,20 @@ class SimulatedHosts:
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
         if node in self.silent_nodes | world(CLUSTER).silent_hosts:
             raise Refused("no answer")
-        has_record = any(command.id == command_id for command in self.started)
+        has_record = command_id in {command.id for command in self.started} - self.removed_ids
         state = CommandState(
             boot_id=world(CLUSTER).boot_ids.get(node, "first"),
             has_record=has_record,
             is_running=has_record and command_id not in self.exit_codes,
-            exit_code=self.exit_codes.get(command_id),
+            exit_code=self.exit_codes.get(command_id) if has_record else None,
         )
         return state, "Unpacking openssl\nSetting up openssl\n" if has_record else ""
+
+    async def remove_record(self, command: Command) -> None:
+        state, _ = await self.read_state(command.node, command.id)
+        if state.is_running:
+            raise Refused("the command is still running")
+        self.removed_ids.add(command.id)
 
 
 def simulate_hosts(monkeypatch: pytest.MonkeyPatch) -> SimulatedHosts:

@@ -1,7 +1,8 @@
 """run-command: the plan of a runbook's command or reboot. No command line or menu offers it.
 
 1. The console cannot foresee what a command does. So the plan is safe only while the target's machine is out of
-   service, or if the runbook declares that the command only reads.
+   service, or if the runbook declares that the command only reads. The run plans again under the lease, and is
+   refused if a further node of that machine is in service then.
 2. The first step starts the command, and the second waits for it. A resumed run can only repeat the second.
 3. The nodes of a lab are the operator's own machine, so `echo` prints the command there, and nothing else runs.
 """
@@ -21,7 +22,8 @@ from console.change.operations.nodes.machine_use import list_nodes_in_service
 from console.change.values.action import Action, Parameter, ParameterValue
 from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
-from console.cluster.snapshot import Snapshot
+from console.cluster.replication.reachability import is_seen_up
+from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.commands import CommandHost
 from console.cluster.snapshot.machines import find_machine, get_machine_name
@@ -60,10 +62,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         fix="run the command yourself, and skip this stage",
     )
     only_reads = parameters["kind"] == "read"
+    readings = () if only_reads else _check_readings(snapshot, target)
     machine = get_machine_name(snapshot.nodes, target)
     return Plan(
         title=f"Reboot {place}" if is_reboot else f"Run {clean(PurePosixPath(command.argv[0]).name)} on {place}",
-        checks=(access.mark_if_unanswered(inspection.problem),),
+        checks=(access.mark_if_unanswered(inspection.problem), *readings),
         steps=_make_steps(command, place, str(parameters["rollback"]), host.boot_id if is_reboot else ""),
         risks=() if only_reads else tuple(_list_risks(snapshot, target)),
         reassurance="the runbook declares that it only reads" if only_reads else f"{machine} is out of service",
@@ -126,7 +129,18 @@ def _list_risks(snapshot: Snapshot, target: str) -> Iterator[Risk]:
         yield Risk(RiskKind.CLIENT_HARM, unforeseen)
     elif names := list_nodes_in_service(snapshot, target):
         in_service = f"{join_names(names)} {inflect(len(names), 'is', 'are')} in service"
-        yield Risk(RiskKind.CLIENT_HARM, f"{in_service}, and {unforeseen}")
+        yield Risk(RiskKind.CLIENT_HARM, f"{in_service}, and {unforeseen}", exposed_nodes=tuple(names))
+
+
+def _check_readings(snapshot: Snapshot, target: str) -> Iterator[Check]:
+    """A failed check for each load balancer whose reading is too old to show that a server there has no clients."""
+    machine = find_machine(snapshot.nodes, target)
+    if machine is None or not any(snapshot.find_app_server(node.name) for node in machine.nodes):
+        return
+    for balancer in snapshot.managed_balancers:
+        if balancer.health is Health.UP and not is_seen_up(balancer):
+            fix = "try again when it answers faster"
+            yield Check(name=f"reading of {balancer.name}", ok=False, actual="too old", expected="new", fix=fix)
 
 
 def _make_text_parameter(name: str, description: str, *choices: str) -> Parameter:

@@ -1,8 +1,11 @@
 """Which nodes of a machine are in service, so that a reboot or a command there could harm clients."""
 
+from msgspec.structs import replace
+
 from console.cluster.findings.replica_set import find_peers_that_reach_member
-from console.cluster.routing.balancer_clients import may_get_clients
-from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
+from console.cluster.remaining_traffic import is_out_of_service
+from console.cluster.routing.balancer_clients import has_clients, may_get_clients
+from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceState, Snapshot
 from console.cluster.snapshot.machines import find_machine, is_same_machine, list_machines
 
 
@@ -27,10 +30,7 @@ def list_possible_nodes_in_service(snapshot: Snapshot, name: str) -> list[str]:
 
 def _is_in_service(snapshot: Snapshot, node: Node) -> bool:
     server = snapshot.find_app_server(node.name)
-    if server and server.is_always_ready and node.service_state is ServiceState.STOPPED:
-        server = None
-    entries = (entry for entry in server.entries if may_get_clients(snapshot, entry.balancer)) if server else ()
-    if any(entry.admin is Admin.READY or (entry.admin is Admin.DRAIN and entry.sessions != 0) for entry in entries):
+    if server and _can_clients_reach(snapshot, server, is_stopped=node.service_state is ServiceState.STOPPED):
         return True
     member = snapshot.find_member(node.name)
     if member and node.service_state is not ServiceState.STOPPED and find_peers_that_reach_member(snapshot, member):
@@ -38,3 +38,19 @@ def _is_in_service(snapshot: Snapshot, node: Node) -> bool:
     if member and member.configured and member.health is not Health.DOWN:
         return member.health is Health.UP or node.service_state is not ServiceState.STOPPED
     return may_get_clients(snapshot, node.name)
+
+
+def _can_clients_reach(snapshot: Snapshot, server: AppServer, *, is_stopped: bool) -> bool:
+    """Whether it has clients or can get some: new ones, sticky ones, or those of a rule that ignores its state."""
+    if is_stopped and server.is_always_ready:
+        return False
+    entries = tuple(entry for entry in server.entries if may_get_clients(snapshot, entry.balancer))
+    if any(entry.admin is Admin.READY or (entry.admin is Admin.DRAIN and entry.sessions != 0) for entry in entries):
+        return True
+    if is_stopped:
+        return False
+    is_unknown = not snapshot.balancers or any(
+        balancer.health is not Health.UP and has_clients(snapshot, balancer) is not False
+        for balancer in snapshot.managed_balancers
+    )
+    return is_unknown or not is_out_of_service(replace(server, entries=entries))
