@@ -12,6 +12,7 @@ from urllib.parse import quote
 import msgspec
 
 from console import api
+from console.internal_api import ProxyProtocol
 from plugins._shared.closing import CLOSED_REASON
 from plugins._shared.http.error_text import find_error_text
 from plugins._shared.http.settings import (
@@ -48,6 +49,8 @@ class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
     """The host name for the request and the certificate, if it differs from the node's address."""
     certificate_sha256: tuple[str, ...] = ()
     """The fingerprints of the only certificates that are accepted, whatever their authority, name and dates."""
+    proxy_protocol: ProxyProtocol = ""
+    """The version of the PROXY protocol, if the servers expect it."""
     deadline_s: float = 2.0
 
     def __post_init__(self) -> None:
@@ -159,7 +162,8 @@ class HealthCheckClient:
         with suppress(RequestError, ConnectionResetError):
             if not _may_require_tls(await self._send(without_secrets, address, port, read=False)):
                 return False
-        return await api.fetch_certificate(address, port, self._settings.host or address, self._tunnel) is not None
+        name = self._settings.host or address
+        return await api.fetch_certificate(address, port, name, self._tunnel, self._settings.proxy_protocol) is not None
 
     async def _send(self, request: Request, address: str, port: int, read: bool, name: str = "") -> Response:
         return await send_request(
@@ -171,6 +175,7 @@ class HealthCheckClient:
             read=read,
             tunnel=self._tunnel,
             pinned_fingerprints=self._fingerprints,
+            proxy_protocol=self._settings.proxy_protocol,
         )
 
 
@@ -237,6 +242,7 @@ class HTTP(HttpHealthCheck):
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         expected = self._settings.expect
         error = ""
+        response = None
         try:
             response = await self._request(address, port, read=bool(expected))
             if response.status not in self._ok_statuses:
@@ -248,7 +254,9 @@ class HTTP(HttpHealthCheck):
                 failures = [lack, f"error: {error}"] if error else [lack]
                 raise RequestError(describe_failed_answer(response, failures) if response.status >= 300 else lack)
         except RequestError as problem:
-            return make_failed_health_view(server, problem, hide=self._secrets, error=error)
+            return make_failed_health_view(
+                server, problem, hide=self._secrets, error=error, is_own_report=is_server_error(response)
+            )
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms)
 
     async def _request(self, address: str, port: int | None, *, read: bool = True) -> Response:
@@ -288,13 +296,26 @@ def describe_failed_answer(response: Response, failures: Iterable[str]) -> api.R
     return api.Reason("; ".join([status, *failures]), status.code)
 
 
+def is_server_error(response: Response | None) -> bool:
+    return response is not None and response.status >= 500
+
+
 def make_failed_health_view(
-    server: str, problem: RequestError, *, hide: Collection[str] = (), error: str = ""
+    server: str, problem: RequestError, *, hide: Collection[str] = (), error: str = "", is_own_report: bool = False
 ) -> api.HealthView:
-    """The observation for a problem, with a short, printable message and without an echoed secret."""
+    """The observation for a problem, with a short, printable message and without an echoed secret.
+
+    `is_own_report`: the server has answered that it has a fault.
+    """
     cause = api.classify(str(problem))
     reason = api.Reason(api.clean(mask_secrets(cause.problem, hide)), cause.code, fix=cause.fix)
-    return api.HealthView(server=server, health=problem.health, reason=reason, error=api.clean(error))
+    return api.HealthView(
+        server=server,
+        health=problem.health,
+        reason=reason,
+        error=api.clean(error),
+        may_be_fault_of_check=not is_own_report,
+    )
 
 
 def mask_secrets(text: str, secrets: Collection[str]) -> str:

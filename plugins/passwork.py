@@ -77,7 +77,11 @@ class Passwork(HttpHealthCheck):
             require_healthy(response, self._secrets)
         except RequestError as problem:
             error = "; ".join(_list_errors(response, self._secrets)) if response else ""
-            return replace(make_failed_health_view(server, problem, hide=self._secrets, error=error), database=database)
+            is_own_report = response is not None and not 300 <= response.status < 500
+            view = make_failed_health_view(
+                server, problem, hide=self._secrets, error=error, is_own_report=is_own_report
+            )
+            return replace(view, database=database)
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms, database=database)
 
     def get_application_defaults(self) -> Mapping[str, object]:

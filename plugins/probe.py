@@ -34,6 +34,11 @@ OWN_HEADERS = ("accept-encoding", "connection", "content-length", "host", "trans
 """They belong to the connection. The user agent keeps probes from being counted as clients."""
 CERTIFICATE_EXPIRED_CODE = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
+UNKNOWN_AUTHORITY_CODES = (2, 18, 19, 20, 21)
+"""OpenSSL's errors for a certificate that is self-signed, or whose issuer is not known."""
+IP_ADDRESS_MISMATCH_CODE = 64
+CA_FILE_FIX = "set `ca_file` of the probe to the site's CA"
+HOST_FIX = "set `host` of the probe to the name in the certificate"
 
 
 class URLProbe:
@@ -75,6 +80,7 @@ class URLProbe:
         """As the server sees it."""
         self._tunnel = context.tunnel
         self._certificate_name = settings.host or self._host
+        self._has_ca_file = bool(settings.ca_file)
         self._text = settings.expect
         self._statuses = _parse_expected_statuses(settings)
         if settings.body and settings.method != "POST":
@@ -156,8 +162,9 @@ class URLProbe:
             )
         except RequestError as problem:
             cause = problem.__context__
-            expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_EXPIRED_CODE
-            return ProbeReply(failure=ProbeFailure.EXPIRED if expired else ProbeFailure.UNREACHED, reason=str(problem))
+            code = cause.verify_code if isinstance(cause, ssl.SSLCertVerificationError) else None
+            failure = ProbeFailure.EXPIRED if code == CERTIFICATE_EXPIRED_CODE else ProbeFailure.UNREACHED
+            return ProbeReply(failure=failure, reason=str(problem), setup_fix=self._find_setup_fix(code))
         reason, is_inconclusive = self._find_problem(response)
         return ProbeReply(
             failure=ProbeFailure.ERROR if reason and not is_inconclusive else None,
@@ -170,6 +177,12 @@ class URLProbe:
             retry_after=response.headers.get("retry-after", ""),
             is_static_file=_is_static_file(response),
         )
+
+    def _find_setup_fix(self, verify_code: int | None) -> str:
+        """The missing setting that would explain a rejected certificate. With `ca_file`, the site's CA is known."""
+        if verify_code in UNKNOWN_AUTHORITY_CODES and not self._has_ca_file:
+            return CA_FILE_FIX
+        return HOST_FIX if verify_code == IP_ADDRESS_MISMATCH_CODE else ""
 
     def _hide_secrets(self, text: str) -> str:
         """A text without a secret stays the same object, because a Reason has a code."""

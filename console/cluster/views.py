@@ -51,6 +51,8 @@ class HealthView(Immutable, kw_only=True):
 
     If `reason` repeats it, it must come last, after `; error: `. Reports for other people leave that part out.
     """
+    may_be_fault_of_check: bool = False
+    """A wrong path, port or protocol would fail in the same way. False if the server itself reports a fault."""
 
 
 class LogReading(Immutable, kw_only=True):

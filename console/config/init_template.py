@@ -397,6 +397,8 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
         settings["scheme"] = "https"
     if check.host:
         settings["host"] = check.host
+    if check.proxy_protocol:
+        settings["proxy_protocol"] = check.proxy_protocol
     untested = {"ca_file": template.ca_file} if check.tls and template.authorities else {}
     settings |= template.tls_settings.get(get_check_address(server), untested)
     default = {"env": "WK_HEALTH_TOKEN"}

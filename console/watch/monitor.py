@@ -48,6 +48,7 @@ from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.polling.accepted_faults import AcceptedFaults
 from console.watch.polling.polling import Poller, is_different
 from console.watch.polling.readiness import ReadinessTester
+from console.watch.polling.trusted_probes import TrustedProbes
 from console.watch.recording import load_recorder, read_last_snapshot
 from console.watch.reloading import FileReloader
 from console.watch.team.board import TeamBoard
@@ -112,6 +113,8 @@ class Monitor:
         self.reloader = FileReloader(self)
         self._state_dir = state_dir
         self._accepted_faults = AcceptedFaults(state_dir, file.layout.cluster)
+        self._trusted_probes = TrustedProbes(state_dir, file.layout.cluster)
+        self._trusted_probes.restore(file.table.probes, plugins.probers)
         self._probes_writes = False
         self._kept_snapshot: Snapshot | None = None
         self._changes: ChangeTracker | None = None
@@ -216,6 +219,7 @@ class Monitor:
         """Continue with another version of the cluster file; only the reloader calls this."""
         self.file = file
         self.plugins = plugins
+        self._trusted_probes.restore(file.table.probes, plugins.probers)
         self.readiness.expire_results()
         if self._probes_writes:
             self.start_write_probe()
@@ -367,6 +371,7 @@ class Monitor:
         risks = tuple(sanitize(AcceptedRisk(**asdict(table))) for table in self.file.table.accepted_risks)
         snapshot = add_readiness(snapshot, self.readiness.reports, self._accepted_faults.complete(risks))
         self._accepted_faults.remember(risks, snapshot)
+        self._trusted_probes.remember()
         if findings := tuple(self._list_own_findings()):
             snapshot = replace(snapshot, findings=sort_findings((*snapshot.findings, *findings)))
         return self._add_repairs(snapshot)  # last, because a step that ends an outage changes the order

@@ -9,6 +9,7 @@ import msgspec
 from msgspec.structs import replace
 
 from console.api import WrittenCheck, parse_digits
+from console.internal_api import ProxyProtocol
 
 from .options import parse_options
 from .proxies import CheckRule, ProxyConfig, parse_expect_rule
@@ -32,6 +33,8 @@ class ParsedHealthCheck(msgspec.Struct):
     """Whether HAProxy checks this server at all."""
     sni_name: str = ""
     """The name that it sends in the TLS handshake."""
+    proxy_version: ProxyProtocol = "v1"
+    """The version of the PROXY protocol, if a rule asks for that."""
     unsupported_features: list[str] = []
     """Unsupported parts, each as a phrase that follows "HAProxy"."""
 
@@ -73,7 +76,9 @@ def parse_health_check(config: Mapping[str, ProxyConfig], backend: str, server: 
         # A check that only connects says nothing about the protocol, but the requests to the same port do.
         is_server_port = check.settings.port in (None, split_address(facts.addresses[server])[1])
         tls = check.settings.tls or facts.check_type == "ssl-hello-chk" or ("ssl" in options and is_server_port)
-        check.settings = WrittenCheck(port=check.settings.port, tls=tls, host=certificate_name if tls else "")
+        proxy_protocol = check.settings.proxy_protocol or (_find_proxy_protocol(options) if is_server_port else "")
+        host = certificate_name if tls else ""
+        check.settings = WrittenCheck(port=check.settings.port, tls=tls, host=host, proxy_protocol=proxy_protocol)
         if facts.check_type not in ("", "tcp-check"):
             check.unsupported_features.append(f"uses `option {facts.check_type}`")
     return check
@@ -85,15 +90,23 @@ def _find_certificate_name(options: Mapping[str, str]) -> str:
     return constant[1] if constant else options.get("verifyhost", "")
 
 
+def _find_proxy_protocol(options: Mapping[str, str]) -> ProxyProtocol:
+    """The version of the PROXY protocol with which requests are sent; empty: none."""
+    if any(name.startswith("send-proxy-v2") for name in options):
+        return "v2"
+    return "v1" if "send-proxy" in options else ""
+
+
 def _apply_server_options(check: ParsedHealthCheck, options: Mapping[str, str]) -> None:
     """Without `http-check connect`: as for requests, but a separate port or address has options of its own."""
     separate = "port" in options or "addr" in options
-    proxied = any(name.startswith("send-proxy") for name in options)
+    proxied = _find_proxy_protocol(options)
+    check.proxy_version = proxied or "v1"
     tls = "check-ssl" in options or ("ssl" in options and not separate and "no-check-ssl" not in options)
     check.settings = replace(check.settings, tls=tls)
     check.sni_name = options.get("check-sni", "")
     if "check-send-proxy" in options or (proxied and not separate):
-        check.unsupported_features.append("uses the PROXY protocol")
+        check.settings = replace(check.settings, proxy_protocol=check.proxy_version)
     if (protocol := options.get("check-proto", options.get("proto", "h1"))) != "h1":
         check.unsupported_features.append(f"uses the protocol {protocol}")
     if "check-via-socks4" in options:
@@ -117,14 +130,13 @@ def _apply_rule(check: ParsedHealthCheck, kind: str, rule: CheckRule) -> None:
 def _apply_connect(check: ParsedHealthCheck, words: Sequence[str]) -> None:
     options = dict(pairwise(words))
     if "default" not in words:
-        check.settings = replace(check.settings, tls="ssl" in words)
-        check.unsupported_features = [phrase for phrase in check.unsupported_features if "PROXY" not in phrase]
+        check.settings = replace(check.settings, tls="ssl" in words, proxy_protocol="")
     check.sni_name = options.get("sni", check.sni_name)
     check.settings = replace(check.settings, port=parse_digits(options.get("port", "")) or check.settings.port)
     if address := options.get("addr"):
         check.unsupported_features.append(f"connects to {address}")
     if "send-proxy" in words:
-        check.unsupported_features.append("uses the PROXY protocol")
+        check.settings = replace(check.settings, proxy_protocol=check.proxy_version)
 
 
 def _parse_httpchk(words: Sequence[str]) -> tuple[str, str, str]:

@@ -5,6 +5,7 @@ import re
 import ssl
 from pathlib import Path
 
+from console.base.system.proxy_protocol import ProxyProtocol
 from console.base.system.resolver import OpensSockets, open_connection
 
 APPLICATION_PROTOCOLS = ["http/1.1", "\r\n\r\n"]
@@ -26,7 +27,9 @@ def format_fingerprint(certificate: bytes) -> str:
     return hashlib.sha256(certificate).digest().hex(":").upper()
 
 
-async def fetch_certificate(host: str, port: int, name: str, tunnel: OpensSockets | None) -> bytes | None:
+async def fetch_certificate(
+    host: str, port: int, name: str, tunnel: OpensSockets | None, proxy_protocol: ProxyProtocol = ""
+) -> bytes | None:
     """The unverified certificate for this name; empty if the server rejects the handshake, None without TLS.
 
     Raises OSError if there is no connection.
@@ -36,7 +39,9 @@ async def fetch_certificate(host: str, port: int, name: str, tunnel: OpensSocket
     context.verify_mode = ssl.CERT_NONE
     context.set_alpn_protocols(APPLICATION_PROTOCOLS)
     try:
-        _, writer = await open_connection(host, port, tunnel=tunnel, ssl=context, server_hostname=name)
+        _, writer = await open_connection(
+            host, port, tunnel=tunnel, proxy_protocol=proxy_protocol, ssl=context, server_hostname=name
+        )
     except ssl.SSLError as error:
         return b"" if re.search(TLS_ALERT_PATTERN, error.reason or "") else None
     except ConnectionResetError:

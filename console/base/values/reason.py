@@ -32,6 +32,8 @@ class ReasonCode(StrEnum):
     FORWARDING_FORBIDDEN = auto()
     CONFIGURATION = auto()
     """The host answers, and the program's own files are at fault."""
+    FAULTY_CHECK = auto()
+    """A health check has never worked, although its server serves clients."""
 
 
 CONNECTION_FAILURES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)

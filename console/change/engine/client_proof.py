@@ -193,6 +193,8 @@ class ClientProof:
         with suppress(TimeoutError):
             async with asyncio.timeout(KNOWN_FAULT_TIMEOUT_S):
                 [reply] = await self._send_round(prober, 1)
+            if prober.lacks_setting(reply):
+                return _make_unmeasured_result(f"the probe of {name} has never worked: {reply.setup_fix}")
             if is_conclusive_failure(reply):
                 return ClientResult(note=f"requests fail now ({_describe_reply(name, reply)})")
             return _judge_stray_failures(name, [reply])

@@ -78,7 +78,8 @@ async def _pin_certificate(draft: FileDraft, shells: Shells | None) -> bool:
     with suppress(OSError, ValueError):
         async with asyncio.timeout(HANDSHAKE_TIMEOUT_S):
             name = health.get("host") or node.address
-            certificate = await fetch_certificate(node.address, port, name, getattr(shells, "tunnel", None))
+            tunnel = getattr(shells, "tunnel", None)
+            certificate = await fetch_certificate(node.address, port, name, tunnel, health.get("proxy_protocol", ""))
     if not certificate:
         address = join_address(node.address, port)
         raise OperatorError(f"{address} does not answer with a certificate. Install and start the application there")

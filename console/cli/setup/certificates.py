@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cryptography import x509
 
+from console.base.system.proxy_protocol import ProxyProtocol
 from console.base.system.resolver import open_connection
 from console.base.system.tls import fetch_certificate, format_fingerprint, make_client_context
 from console.base.values.immutable import Immutable
@@ -62,29 +63,33 @@ class CertificateTester:
         if authorities:
             self._contexts[ca_file] = make_client_context(ca_text=authorities)
 
-    async def test(self, address: str, port: int, host: str) -> CertificateResult | None:
+    async def test(self, address: str, port: int, host: str, proxy: ProxyProtocol = "") -> CertificateResult | None:
         """None if the port has no TLS, or does not answer. `host` is the name that the configuration has for it."""
         try:
             async with asyncio.timeout(TIMEOUT_S):
-                certificate = await fetch_certificate(address, port, host or address, self._tunnel)
-                return await self._find_trust(address, port, host, certificate) if certificate else None
+                certificate = await fetch_certificate(address, port, host or address, self._tunnel, proxy)
+                return await self._find_trust(address, port, host, certificate, proxy) if certificate else None
         except OSError, ValueError:  # ValueError: it is no host name
             return None
 
-    async def _find_trust(self, address: str, port: int, host: str, certificate: bytes) -> CertificateResult:
+    async def _find_trust(
+        self, address: str, port: int, host: str, certificate: bytes, proxy: ProxyProtocol
+    ) -> CertificateResult:
         names = [host] if host else [address, *_list_names(certificate)[:1]]
         problem = ""
         for name in names:
             for ca_file, context in self._contexts.items():
-                if not (problem := await self._verify(address, port, name, context)):
+                if not (problem := await self._verify(address, port, name, context, proxy)):
                     settings = {"host": "" if name == address else name, "ca_file": ca_file}
                     return CertificateResult({key: value for key, value in settings.items() if value})
         return CertificateResult({}, format_fingerprint(certificate), problem)
 
-    async def _verify(self, address: str, port: int, name: str, context: ssl.SSLContext) -> str:
+    async def _verify(self, address: str, port: int, name: str, context: ssl.SSLContext, proxy: ProxyProtocol) -> str:
         """Why the certificate is rejected; empty: it is valid. Raises OSError."""
         try:
-            _, writer = await open_connection(address, port, tunnel=self._tunnel, ssl=context, server_hostname=name)
+            _, writer = await open_connection(
+                address, port, tunnel=self._tunnel, proxy_protocol=proxy, ssl=context, server_hostname=name
+            )
         except ssl.SSLCertVerificationError as error:
             return error.verify_message.removesuffix(".")
         writer.transport.abort()

@@ -33,7 +33,8 @@ async def add_tls_settings(template: InitTemplate) -> InitTemplate:
     servers = {get_check_address(machine.server): machine.server for machine, table in tables if "path" in table}
     async with open_shells(template) as context:
         tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)
-        results = await run_together(*(tester.test(*key, server.check.host) for key, server in servers.items()))
+        tests = (tester.test(*key, each.check.host, each.check.proxy_protocol) for key, each in servers.items())
+        results = await run_together(*tests)
     tested = {key: result for key, result in zip(servers, results, strict=True) if result}
     pins = {
         result.fingerprint: f"{join_address(*key)}: {result.problem}"

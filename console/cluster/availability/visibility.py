@@ -147,8 +147,9 @@ def is_caused_by_console(subject: str, snapshot: Snapshot) -> bool:
 
 
 def is_unresponsive(part: AppServer | Balancer | Member) -> bool:
-    """It was asked, and its state is unknown."""
-    return part.health is Health.UNKNOWN and part.age_s is not None
+    """It was asked, and its state is unknown, for another reason than a health check that is set up wrongly."""
+    is_unknown = part.health is Health.UNKNOWN and part.age_s is not None
+    return is_unknown and classify(part.reason).code is not ReasonCode.FAULTY_CHECK
 
 
 def _list_tiers(snapshot: Snapshot) -> list[tuple[AppServer | Balancer | Member, ...]]:

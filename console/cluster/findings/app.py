@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 
 from console.base.values.freshness import get_reason, is_not_read_yet
+from console.base.values.reason import ReasonCode, classify
 from console.base.values.text import format_grouped_by_value, inflect, join_names, pluralize
 from console.cluster.availability.visibility import is_unresponsive
 from console.cluster.findings.decisions import find_decided_state
@@ -44,6 +45,7 @@ from console.cluster.routing.serving import (
     group_by_state,
     is_serving,
     list_standby_backups,
+    may_serve_clients,
 )
 from console.cluster.routing.virtual_addresses import is_faulty_standby
 from console.cluster.site_model.readings import is_down
@@ -90,8 +92,27 @@ def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """The server does not answer this console's health check."""
     for server in snapshot.app_servers:
-        if server.health is Health.UNKNOWN and not is_not_read_yet(server) and not is_down(snapshot, server):
+        if is_not_read_yet(server) or _has_faulty_check(server):
+            continue
+        if server.health is Health.UNKNOWN and not is_down(snapshot, server):
             yield make_warning(server.name, title=f"The health of {server.name} is unknown: {get_reason(server)}")
+
+
+@register_diagnosis(
+    "check-never-worked",
+    title="The health check of {subject} has never worked",
+    warning=FindingRank.CONSOLE_IMPAIRED + 1,
+    step="correct [health] in the cluster file",
+)
+def detect_faulty_check(snapshot: Snapshot) -> Iterator[Finding]:
+    """No server has passed this console's health check, although the servers answer their clients."""
+    if servers := list(filter(_has_faulty_check, snapshot.app_servers)):
+        names = join_names(server.name for server in servers)
+        yield make_warning(snapshot.cluster, f"The health of {names} is not measured: {servers[0].reason}.")
+
+
+def _has_faulty_check(server: AppServer) -> bool:
+    return classify(server.reason).code is ReasonCode.FAULTY_CHECK
 
 
 @register_diagnosis(
@@ -371,8 +392,7 @@ def _find_backends_with(
 
 
 def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
-    # A server of unknown health that gets traffic may still answer: server-unknown reports it.
-    return any(entry.serving and not entry.backup and server.health is not Health.DOWN for server, entry in entries)
+    return any(may_serve_clients(server, entry) and not entry.backup for server, entry in entries)
 
 
 @register_diagnosis(

@@ -423,6 +423,27 @@ def detect_blocked_probe(snapshot: Snapshot) -> Iterator[Finding]:
             yield make_warning(probe.name, message)
 
 
+def _suggest_probe_setting(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    fixes = (probe.setup_fix for probe in snapshot.probes if probe.name == finding.subject)
+    return next((NextStep(label=fix, is_final=True) for fix in fixes if fix), None)
+
+
+@register_diagnosis(
+    "probe-never-worked",
+    title="The probe of {subject} has never worked",
+    warning=FindingRank.CONSOLE_IMPAIRED + 1,
+    step=(_suggest_probe_setting, "correct the probe of {subject} in the cluster file"),
+)
+def detect_probe_without_setting(snapshot: Snapshot) -> Iterator[Finding]:
+    """A probe has never verified the certificate of its address, and lacks `ca_file` or `host`."""
+    for probe in snapshot.probes:
+        if probe.setup_fix:
+            problem = f"The probe of {probe.name} has never worked ({probe.reason}): {probe.setup_fix}."
+            yield make_warning(
+                probe.name, f"{problem} If browsers reject the certificate too, correct the certificate."
+            )
+
+
 @register_diagnosis(
     "frontend-certificate-expired",
     title="The certificate of {subject} has expired",

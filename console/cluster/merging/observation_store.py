@@ -35,6 +35,7 @@ from console.cluster.merging.failover import (
     has_site_recovered,
     has_site_returned,
 )
+from console.cluster.merging.faulty_checks import FaultyCheckDetector
 from console.cluster.merging.initial_sync import SyncTracker
 from console.cluster.merging.logged_counts import drop_repeated_counters
 from console.cluster.merging.members import (
@@ -126,6 +127,7 @@ class ObservationStore:
         self._lost_states: StatesLostOnReload = {}
         self._elections = ElectionCounter()
         self._stability = FlapDetector()
+        self._faulty_checks = FaultyCheckDetector()
         self._uptimes = UptimeCorrector()
         self._processes = ProcessTracker()
         self._syncs = SyncTracker()
@@ -168,6 +170,7 @@ class ObservationStore:
         if before and isinstance(before.view, FailoverStatus) and isinstance(view, FailoverStatus):
             view = add_address_change_age(view, before.view, at_s - before.at_s)
         if isinstance(view, HealthView):
+            self._faulty_checks.note_result(view)
             view = self._stability.assess_health(view, at_s)
         if isinstance(view, MemberView):
             view = self._uptimes.cap_peer_uptimes_after_restart(view, at_s)
@@ -339,6 +342,8 @@ class ObservationStore:
             self._servers.merge(layout, get_all(HealthView), matched, now_s),
             merge_balancers(layout, reads, self._reloads, now_s),
         )
+        probes = tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items()))
+        servers = self._faulty_checks.discount_failures(servers, get_all(HealthView), balancers, probes)
         servers = assume_checks(servers, balancers)
         # Spare servers in no pool are not counted; one that is in a pool is a normal server.
         unused = {server.name for server in servers if not server.entries} & {n.name for n in layout.nodes if n.spare}
@@ -362,7 +367,7 @@ class ObservationStore:
             spare_servers=tuple(server for server in servers if server.name in unused),
             inspections=tuple(replace(seen.view, age_s=seen.get_age_s(now_s)) for seen in get_all(Inspection).values()),
             spare_members=merge_spare_members(layout, get_all(SpareView), roster, now_s),
-            probes=tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items())),
+            probes=probes,
             console_state=self._console,
             pool_changes=self.pool_changes,
             persists_changes=layout.persists_changes,

@@ -152,6 +152,8 @@ class Probe(Immutable, kw_only=True):
     slowdown: Slowdown | None = None
     page: Uncompared[ErrorPage | None] = None
     """Of its latest failure."""
+    setup_fix: str = ""
+    """The setting without which it has never been able to verify the site's certificate; empty: it lacks none."""
 
     @property
     def has_wrong_answer(self) -> bool:

@@ -53,6 +53,8 @@ class ProbeReply(Immutable, kw_only=True):
     """The header `Retry-After`."""
     is_static_file: bool = False
     """The answer seems to be a file, which a web server also sends while the application is down."""
+    setup_fix: str = ""
+    """The setting that the probe lacks to verify the certificate. It is the cause if the probe has never done that."""
 
 
 @runtime_checkable

@@ -5,6 +5,7 @@ from typing import Any, Protocol, runtime_checkable
 
 from msgspec import field
 
+from console.base.system.proxy_protocol import ProxyProtocol
 from console.base.values.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Size
@@ -30,6 +31,8 @@ class WrittenCheck(Immutable, kw_only=True):
     """What the answer must contain."""
     body_token: str = ""
     """The value of `token` in a JSON body."""
+    proxy_protocol: ProxyProtocol = ""
+    """The version of the PROXY protocol with which its connection begins; empty: none."""
 
 
 class WrittenServer(Immutable, kw_only=True):

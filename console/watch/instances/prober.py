@@ -61,6 +61,8 @@ class Prober:
         self._totals = Traffic()
         self._outcomes = Traffic()
         self._has_succeeded = False
+        self.has_trusted_site = False
+        """It has verified the site's certificate, in this console or in an earlier one."""
         self._limited_until_s = -math.inf
         self._latest = self.empty_result
         self._replies: deque[ProbeReply] = deque(maxlen=DECISIVE_REPLY_COUNT)
@@ -102,6 +104,9 @@ class Prober:
         if lost := [reply.reason for reply in replies if classify(reply.reason).code in TUNNEL_FAILURES]:
             self._forget_replies()
             return self._make_result(reason=lost[0])
+        if all(map(self.lacks_setting, replies)):
+            self._forget_replies()
+            return self._make_result(reason=replies[0].reason, setup_fix=replies[0].setup_fix)
         if any(map(is_timeout, replies)) and explains_timeout(start_s):
             replies = [reply for reply in replies if not is_timeout(reply)]
         if not replies:
@@ -120,16 +125,22 @@ class Prober:
         return self._latest
 
     async def send_request(self) -> ProbeReply:
-        reply = self._judge_refusal(await self.port.look())
+        reply = self._judge_reply(await self.port.look())
         self._has_succeeded |= not (reply.failure or reply.is_inconclusive)
         return reply
 
     async def send_to(self, address: str) -> ProbeReply:
         """One request to another host, for a plugin that can do that. It does not change the result of this probe."""
-        return self._judge_refusal(await cast(ProbesOtherAddress, self.port).look_at(address))
+        return self._judge_reply(await cast(ProbesOtherAddress, self.port).look_at(address))
+
+    def lacks_setting(self, reply: ProbeReply) -> bool:
+        """Whether the failure is one of this probe, which has never been able to verify the site's certificate."""
+        return bool(reply.setup_fix) and not self.has_trusted_site
 
     def count_outcome(self, reply: ProbeReply) -> None:
         """An address that has never answered may be closed only for this console."""
+        if self.lacks_setting(reply):
+            return
         if not reply.failure:
             self._outcomes += Traffic(succeeded=1)
         elif is_conclusive_failure(reply) or (self._outcomes.answered and is_failure_of_site(reply)):
@@ -226,8 +237,9 @@ class Prober:
                 requests.append(tasks.start(name, self.send_request()))
             return list(await run_together(*requests))
 
-    def _judge_refusal(self, reply: ProbeReply) -> ProbeReply:
+    def _judge_reply(self, reply: ProbeReply) -> ProbeReply:
         """A refusal is a failure once the address has succeeded: 403 after 200 is one, 401 from the start is not."""
+        self.has_trusted_site |= reply.certificate_expires_at is not None
         if reply.is_inconclusive and self._has_succeeded:
             return replace(reply, failure=ProbeFailure.ERROR)
         return reply

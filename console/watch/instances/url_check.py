@@ -42,7 +42,7 @@ def resolve_url(file: ClusterFile, url: str, node: str, virtual_addresses: Colle
         if urlsplit(probe_url).hostname == host:
             return _make_target(host, parts, probe)
     if line := _find_node(file, host):
-        return _make_target(line.address, parts, _get_health_table(file, line.name) if "app" in line.roles else {})
+        return _resolve_node_url(file, line, parts)
     if host in (address.partition("/")[0] for address in virtual_addresses):
         return _make_target(host, parts, next(iter(probes.values()), {}))
     raise Refused(f"{host} is not in the cluster file: name a node, a virtual address, or the host of a probe")
@@ -53,8 +53,18 @@ def _resolve_server_path(file: ClusterFile, path: str, node: str) -> UrlTarget:
     table = _get_health_table(file, node)
     if line is None or "app" not in line.roles or not table:
         raise Refused(f"{node} is no application server with a health check: write a complete URL")
-    settings = {key: table[key] for key in ("scheme", "port", "host", *TLS_KEYS) if key in table}
+    settings = {key: table[key] for key in ("scheme", "port", "host", "proxy_protocol", *TLS_KEYS) if key in table}
     return UrlTarget(line.address, line.check_port, {**settings, "path": path})
+
+
+def _resolve_node_url(file: ClusterFile, line: NodeLine, url: SplitResult) -> UrlTarget:
+    """Only the port of the health check is known to expect the PROXY protocol."""
+    table = _get_health_table(file, line.name) if "app" in line.roles else {}
+    target = _make_target(line.address, url, table)
+    check_port = line.check_port or table.get("port") or PORT_BY_SCHEME[table.get("scheme", "http")]
+    if "proxy_protocol" in table and target.port == check_port:
+        return target._replace(settings={**target.settings, "proxy_protocol": table["proxy_protocol"]})
+    return target
 
 
 def _make_target(address: str, url: SplitResult, table: Mapping[str, Any]) -> UrlTarget:

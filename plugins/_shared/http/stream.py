@@ -10,6 +10,7 @@ import h11
 from msgspec.structs import replace
 
 from console.api import Health, Immutable, Reason, ReasonCode, Tunnel, format_fingerprint, open_connection
+from console.internal_api import ProxyProtocol
 from plugins._shared.http.settings import MAX_BODY_BYTES, RequestError, Response
 
 MAX_HEADER_BYTES = 64 * 1024
@@ -48,13 +49,14 @@ async def send_request(
     read: bool,
     tunnel: Tunnel | None = None,
     pinned_fingerprints: Collection[str] = (),
+    proxy_protocol: ProxyProtocol = "",
 ) -> Response:
     """The final answer; `name` is the one in the certificate. Raises RequestError, OSError or ValueError."""
     connection = h11.Connection(h11.CLIENT, MAX_HEADER_BYTES)
     data = request.encode(connection)
     started_s = time.monotonic()
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
-    reader, writer = await open_connection(host, port, tunnel=tunnel, **options)
+    reader, writer = await open_connection(host, port, tunnel=tunnel, proxy_protocol=proxy_protocol, **options)
     try:
         if pinned_fingerprints:
             _require_pinned(writer.get_extra_info("ssl_object"), pinned_fingerprints)

@@ -157,7 +157,6 @@ async def test_a_server_is_checked_as_haproxy_does(text: str, check: dict[str, A
         ("option mysql-check user haproxy", "uses `option mysql-check`"),
         ("option tcp-check\n tcp-check connect\n tcp-check expect string OK", "compares answers (`tcp-check`)"),
         ("default-server addr 10.0.0.9", "connects to 10.0.0.9"),
-        ("default-server send-proxy-v2", "uses the PROXY protocol"),
         ("default-server proto fcgi", "uses the protocol fcgi"),
         ("default-server ssl check-sni a.example", "uses the name a.example for TLS"),
     ],
@@ -166,6 +165,27 @@ async def test_a_check_that_watchkeeper_cannot_repeat_is_reported(text: str, say
     defaults = "defaults\n option httpchk GET /\n http-check send hdr Host shop.example\n"
     found = await read(f"{defaults}backend shop\n {text}\n server a h:1 check\n")
     assert f"HAProxy {says} to check shop, which Watchkeeper does not: adapt `health`" in found.notes
+
+
+@pytest.mark.parametrize(
+    ("rule", "options", "version"),
+    [
+        ("", "send-proxy", "v1"),
+        ("", "send-proxy-v2-ssl", "v2"),
+        ("", "send-proxy port 81", ""),
+        ("", "send-proxy-v2 port 81 check-send-proxy", "v2"),
+        ("", "check-send-proxy", "v1"),
+        ("default-server send-proxy", "no-send-proxy", ""),
+        ("default-server send-proxy-v2", "no-send-proxy-v2", ""),
+        ("http-check connect", "send-proxy", ""),
+        ("http-check connect default", "send-proxy", "v1"),
+        ("http-check connect send-proxy", "send-proxy-v2", "v2"),
+    ],
+)
+async def test_a_check_has_the_proxy_protocol_where_haproxy_sends_it(rule: str, options: str, version: str) -> None:
+    found = await read(f"backend shop\n option httpchk GET /\n {rule}\n server a h:1 check {options}\n")
+    assert found.servers[0].check.proxy_protocol == version
+    assert not found.check_notes
 
 
 @pytest.mark.parametrize(
