@@ -41,7 +41,8 @@ from console.change.values.operation import Operation
 from console.change.values.plan import Plan, Step
 from console.change.values.proof import ProofResult
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions
-from console.cluster.availability.returned_server import ReturnedServer
+from console.cluster.availability.requests import has_undecided_refusals
+from console.cluster.availability.returned_server import ReturnedServer, Trial
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Snapshot, SuccessState
 from console.cluster.snapshot.activity import Effect
@@ -54,10 +55,10 @@ FAULT_CONFIRMATION_S = 5.0
 """The longest wait for first signs of a fault to be confirmed."""
 RECOVERY_TIMEOUT_S = 35.0
 """Time for an announced interruption to end, and for its errors to leave the window of the counters."""
-MIN_TRIAL_REQUESTS = 3
-"""So many successes, and as many more for each other outcome, show that a returned server works."""
 MAX_TRIAL_S = 15.0
-"""The longest wait for more requests, after a returned server has failed some of its first ones."""
+"""The longest wait for more requests, after a returned server has failed or refused some of its first ones."""
+MAX_REFUSAL_WAIT_S = 65.0
+"""The longest wait until unusual refusals have ended as a burst, or have turned out to be failures."""
 
 
 class ServiceGuard:
@@ -247,13 +248,12 @@ class ServiceGuard:
 
         def is_decided() -> bool:
             snapshot = self._poller.snapshot()
-            traffic = server.count_requests(snapshot)
             watched_s = time.monotonic() - began_s
-            if self._run.stopped_by or server.describe_failure(snapshot):
+            if self._run.stopped_by or server.judge(snapshot) is not Trial.UNDECIDED:
                 return True
-            if traffic.served >= MIN_TRIAL_REQUESTS * (1 + traffic.attempts - traffic.served):
-                return True
-            if traffic.failed or traffic.retried:
+            if has_undecided_refusals(snapshot):
+                return watched_s >= MAX_REFUSAL_WAIT_S
+            if server.has_bad_signs(snapshot):
                 return watched_s >= MAX_TRIAL_S
             return not snapshot.load.requests_per_s or watched_s >= FAULT_CONFIRMATION_S
 
@@ -283,7 +283,7 @@ class ServiceGuard:
         delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s and not is_proved else 0.0
         due_s = min(began_s, watch.began_s if watch else inf) + delay_s
         if snapshot.availability.needs_more_readings and not is_outage_confirmed(self._run.plan):
-            due_s = began_s + FAULT_CONFIRMATION_S
+            due_s = began_s + (MAX_REFUSAL_WAIT_S if has_undecided_refusals(snapshot) else FAULT_CONFIRMATION_S)
         return bool(self._compare(snapshot)) or time.monotonic() < due_s
 
     def _compare(self, snapshot: Snapshot) -> str:

@@ -160,16 +160,24 @@ class FailurePeriodTracker:
         *,
         scattered_for_s: float = 0.0,
         has_probes: bool = True,
+        overdue: Traffic | None = None,
     ) -> None:
         """What a load balancer has counted since its last reading, and for how long clients are not served.
 
-        That time is for harm without errors: requests pile up, or one server refuses them all.
+        That time is for harm without errors: requests pile up, or refusals have only now turned out to be failures.
+        `overdue` has those of these refusals that were counted before this reading.
         """
         self.counted_until_s[balancer] = at_s
         before = self.totals
         self._earlier_totals.append((at_s - counted.window_s, before))
         clients = self._subtract_probes(balancer, counted, at_s) if has_probes else counted
         self.totals = (before + clients) - Traffic()  # only the counts
+        if overdue and overdue.turned_away:
+            shares = self.own_requests.measure_shares(balancer, unserved_for_s)
+            self.totals = self.totals.fail_refusals(
+                round(overdue.failed_refusals * (1 - shares.get("refused", 0.0))),
+                round(overdue.failed_redirects * (1 - shares.get("redirected", 0.0))),
+            )
         readings = self._get_readings("counters", balancer)
         bad = counted.failed if counted.served else counted.answered
         if unserved_for_s or bad > MIN_FAILURE_RATIO * counted.answered:
@@ -190,7 +198,7 @@ class FailurePeriodTracker:
         before = self._probes.get(probe.name, Probe(name=probe.name))
         self._probes[probe.name] = probe
         outcomes = probe.totals - before.totals
-        self.own_requests.add_round(probe.balancer, outcomes, at_s)
+        self.own_requests.add_round(probe.balancer, outcomes, at_s, is_usually_served=probe.totals.served > 0)
         self.team_probes.add_own_round(probe, outcomes)
         if not (probe.failure or probe.is_answered_as_usual):
             return

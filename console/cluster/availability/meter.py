@@ -11,6 +11,7 @@ Invariant: the time of a symptom never becomes part of the observed past, so a l
    servers or in the past, and at least MIN_DELAY_MS.
 5. A `delay` begins with an interval in which most requests wait. It ends when answers come in time again, or when
    nothing has happened for a while (`_choose_max_calm_s`).
+6. Refusals that have failed (refusals.py) become errors, in the newest intervals that have any.
 
 Example: a server answers 10 requests a second, and then hangs. Four readings later, `delay` has four intervals with 40
 waiting requests, while `past` still has 10 successes a second. From these, symptoms.py concludes that it has stalled.
@@ -84,18 +85,25 @@ class TrafficMeter:
         """So many errors of the next interval are late ones, and count as clients that gave up."""
         self._last_minute: deque[Traffic] = deque()
         self._last_minute_s = 0.0
-        self.unserved = Traffic()
-        """The intervals in a row with refusals, and without a success."""
-        self.past_before_refusals = Traffic()
+        self.due_failures = Traffic()
+        """Its `failed_refusals` and `failed_redirects` are to be counted as errors with the next interval."""
+        self.overdue_failures = Traffic()
+        """The part of these that the latest interval did not have, because earlier ones had it."""
+        self.has_undecided_refusals = False
+        self.keeps_refusing = False
+        """It is, or has, a server in service whose refusals have failed lately, and that does not serve again yet."""
         lifetime = count_between(ZERO_COUNTERS, part, max(RATE_WINDOW_S, uptime_s))
-        self._lifetime = replace(lifetime, unanswered_requests=0)
-        self.has_served = self._lifetime.served > 0
+        self.lifetime = replace(lifetime, unanswered_requests=0)
+        """The load balancer's totals at the first reading."""
+        self.has_served = self.lifetime.served > 0
         self.first_average_ms = lifetime.response_ms
         """The mean response time that the load balancer remembered at the first reading."""
         self._periods: deque[Traffic] = deque(maxlen=PAST_PERIOD_COUNT)
         self._older = Traffic()
         self._faulty_until_s = -inf
         self._reading = part
+        self._previous = part
+        """The latest reading, also if it came too soon to end an interval."""
         self._read_s = at_s
         self._delayed_s = at_s
         self._full_since_s: float | None = None
@@ -116,7 +124,7 @@ class TrafficMeter:
         So a pause between two visitors is not unusual, and neither is a scanner that began before it.
         """
         if not self._periods:
-            return self._lifetime
+            return self.lifetime
         latest = self._periods[-1]
         rates = sorted(period.served_in_time / period.window_s for period in self._periods)
         surplus = latest.served_in_time - round(select_lower_quartile(rates) * latest.window_s)
@@ -125,7 +133,7 @@ class TrafficMeter:
     @property
     def slowest_past_ms(self) -> float:
         """The highest mean response time of a period: long polls end only now and then."""
-        return max(period.response_ms or 0.0 for period in self._periods or (self._lifetime,))
+        return max(period.response_ms or 0.0 for period in self._periods or (self.lifetime,))
 
     @property
     def is_delayed_now(self) -> bool:
@@ -167,7 +175,14 @@ class TrafficMeter:
         self._last_minute.clear()
         self._last_minute_s = 0.0
         self.recent = Traffic()
+        self.due_failures = Traffic()
         self._end_delay()
+
+    def count_new_answers(self, part: PoolMember, *, reloaded: bool) -> Traffic:
+        """What was counted since the last call, however soon after it."""
+        previous = self._previous
+        self._previous = part
+        return self._count(previous, part, RATE_WINDOW_S, reloaded)
 
     def check_saturation(self, part: PoolMember | Route, at_s: float) -> bool | None:
         """Whether it has had a queue, or been at its limit, for some seconds; None if it is too early to say."""
@@ -184,7 +199,7 @@ class TrafficMeter:
         if at_s - self._read_s < MIN_INTERVAL_S:
             return False
         self._faulty_until_s = self._read_s if self.symptom else self._faulty_until_s
-        interval = self._excuse_errors(self._count(part, at_s - self._read_s))
+        interval = self._excuse_errors(self._count(self._reading, part, at_s - self._read_s, self._was_reloaded))
         self._read_s = at_s
         interval = self._follow_delay(interval, part, peer_ms)
         self._reading = part
@@ -192,7 +207,7 @@ class TrafficMeter:
         self.has_served |= interval.served > 0
         self.intervals.append(interval)
         self._remember(interval)
-        self._follow_refusals(interval)
+        self._count_due_failures(part)
         self._drop_ended_errors()
         self._shorten_window()
         return True
@@ -214,13 +229,36 @@ class TrafficMeter:
         while self._last_minute_s - self._last_minute[0].window_s >= MAX_PERIOD_S:
             self._last_minute_s -= self._last_minute.popleft().window_s
 
-    def _follow_refusals(self, interval: Traffic) -> None:
-        if interval.served or not (interval.refused or self.recent.refused):
-            self.unserved = Traffic()
+    def _count_due_failures(self, part: PoolMember | Route) -> None:
+        """Apply rule 6. A backend counts an answer later than its server, so some may be due in the next interval."""
+        due = self.due_failures
+        self.overdue_failures = Traffic()
+        if not due.turned_away:
             return
-        if not self.unserved.window_s:
-            self.past_before_refusals = self.past
-        self.unserved = join_periods([self.unserved, interval])
+        age_s = 0.0
+        for index in range(1, len(self._last_minute) + 1):
+            old = self._last_minute[-index]
+            new = old.fail_refusals(due.failed_refusals, due.failed_redirects)
+            self._last_minute[-index] = new
+            due -= new - old
+            age_s += old.window_s
+            if index == 1:
+                self.overdue_failures = due
+            if not due.turned_away:
+                break
+        self.due_failures = due if due.turned_away <= _count_open(part) else Traffic()
+        self.overdue_failures -= self.due_failures
+        self.intervals = list(self._last_minute)[-len(self.intervals) :]
+        self._forget_past(age_s - sum(interval.window_s for interval in self.intervals))
+
+    def _forget_past(self, seconds: float) -> None:
+        """Drop the newest part of the past, which has turned out to belong to a fault."""
+        if seconds <= 0:
+            return
+        seconds -= self._older.window_s
+        self._older = Traffic()
+        while seconds > 0 and self._periods:
+            seconds -= self._periods.pop().window_s
 
     def _drop_ended_errors(self) -> None:
         """Errors that have ended leave the window on time, although it grows when the traffic pauses."""
@@ -231,14 +269,14 @@ class TrafficMeter:
             self.intervals = clean[::-1]
         self.has_recovered = 0 < len(clean) < len(self.intervals)
 
-    def _count(self, part: PoolMember | Route, elapsed_s: float) -> Traffic:
-        if self._reading.requests is None or part.requests is None:
+    def _count(self, old: PoolMember | Route, part: PoolMember | Route, elapsed_s: float, reloaded: bool) -> Traffic:
+        if old.requests is None or part.requests is None:
             return Traffic(window_s=elapsed_s)
-        has_fallen = have_counters_fallen(self._reading, part)
+        has_fallen = have_counters_fallen(old, part)
         usual_count = self.recent.answered * elapsed_s / max(1.0, self.recent.window_s)
-        if (has_fallen or self._was_reloaded) and (part.requests or 0) <= MAX_COUNT_AFTER_RELOAD + 10 * usual_count:
+        if (has_fallen or reloaded) and (part.requests or 0) <= MAX_COUNT_AFTER_RELOAD + 10 * usual_count:
             return count_between(ZERO_COUNTERS, part, elapsed_s)
-        return Traffic(window_s=elapsed_s) if has_fallen else count_between(self._reading, part, elapsed_s)
+        return Traffic(window_s=elapsed_s) if has_fallen else count_between(old, part, elapsed_s)
 
     def _follow_delay(self, interval: Traffic, part: PoolMember | Route, peer_ms: float | None) -> Traffic:
         """Begin, extend or end the delay (rule 5). Returns the interval with its late answers and its longest wait."""

@@ -12,6 +12,7 @@ from console.cluster.availability.meter import MAX_WINDOW_S, MIN_INTERVAL_S
 from console.cluster.snapshot import Traffic
 
 OUTCOMES = ("served", "redirected", "refused", "failed", "abandoned")
+FAILED_KINDS = {"refused": "failed_refusals", "redirected": "failed_redirects"}
 MAX_ROUND_AGE_S = 6.0
 """Requests that began this long before an interval are not in it: something else has answered them."""
 MAX_PENDING_ROUNDS = 200
@@ -24,6 +25,8 @@ class _Round(NamedTuple):
     """Empty if any load balancer may count it."""
     unmatched: dict[str, int]
     """By outcome, its requests that have not been found in the counters yet."""
+    is_usually_served: bool
+    """If it is refused, that is probably a failure, and not one of the usual 4xx answers."""
 
 
 class _Interval(NamedTuple):
@@ -38,9 +41,9 @@ class OwnRequestTracker:
         self._rounds: deque[_Round] = deque(maxlen=MAX_PENDING_ROUNDS)
         self._intervals: defaultdict[str, deque[_Interval]] = defaultdict(lambda: deque(maxlen=INTERVALS_TO_KEEP))
 
-    def add_round(self, balancer: str, outcomes: Traffic, start_s: float) -> None:
+    def add_round(self, balancer: str, outcomes: Traffic, start_s: float, *, is_usually_served: bool = True) -> None:
         counts = {name: count for name in OUTCOMES if (count := getattr(outcomes, name))}
-        self._rounds.append(_Round(start_s, balancer, counts))
+        self._rounds.append(_Round(start_s, balancer, counts, is_usually_served))
 
     def match(self, balancer: str, counted: Traffic, at_s: float) -> Traffic:
         """The part of the probes in the interval that has just ended.
@@ -48,12 +51,13 @@ class OwnRequestTracker:
         The rest of a round waits for the next intervals, because probes and counters are read at different times.
         """
         own: dict[str, int] = {}
-        for start_s, target, unmatched in self._rounds:
+        for start_s, target, unmatched, is_usually_served in self._rounds:
             if target in ("", balancer) and start_s >= at_s - counted.window_s - MAX_ROUND_AGE_S:
-                for name, count in unmatched.items():
-                    matched = min(count, getattr(counted, name) - own.get(name, 0))
-                    own[name] = own.get(name, 0) + matched
-                    unmatched[name] -= matched
+                for outcome in unmatched:
+                    for name in _list_counts(outcome, is_usually_served=is_usually_served):
+                        matched = min(unmatched[outcome], _get_count(counted, name) - own.get(name, 0))
+                        own[name] = own.get(name, 0) + matched
+                        unmatched[outcome] -= matched
         pending = [r for r in self._rounds if any(r.unmatched.values()) and at_s - r.start_s < MAX_WINDOW_S]
         self._rounds = deque(pending, maxlen=MAX_PENDING_ROUNDS)
         self._intervals[balancer].appendleft(_Interval(counted, own))
@@ -69,18 +73,18 @@ class OwnRequestTracker:
             period_s -= interval.counted.window_s
             if round(period_s, 3) <= 0:
                 break
-        return {name: count / sum(getattr(part, name) for part in counted) for name, count in own.items() if count}
+        return {name: count / sum(_get_count(part, name) for part in counted) for name, count in own.items() if count}
 
 
 def estimate_own_requests(traffic: Traffic, shares: dict[str, float]) -> Traffic:
     """A probe does not know which backend has answered, so each gets the same shares."""
-    return _make_traffic({name: round(share * getattr(traffic, name)) for name, share in shares.items()})
+    return _make_traffic({name: round(share * _get_count(traffic, name)) for name, share in shares.items()})
 
 
 def compute_client_rates(traffic: Traffic, shares: dict[str, float]) -> tuple[float, float]:
     """Answers and errors per second, without those for the probes."""
-    own_answers = sum(share * getattr(traffic, name) for name, share in shares.items() if name != "abandoned")
-    errors = traffic.failed * (1 - shares.get("failed", 0.0))
+    own_answers = sum(share * _get_count(traffic, name) for name, share in shares.items() if name != "abandoned")
+    errors = sum(_get_count(traffic, name) * (1 - shares.get(name, 0.0)) for name in ("failed", *FAILED_KINDS.values()))
     return (traffic.answered - own_answers) / traffic.window_s, errors / traffic.window_s
 
 
@@ -92,6 +96,8 @@ def subtract_own_requests(traffic: Traffic, own: Traffic) -> Traffic:
         traffic,
         succeeded=succeeded,
         failed=failed,
+        failed_refusals=max(0, traffic.failed_refusals - own.failed_refusals),
+        failed_redirects=max(0, traffic.failed_redirects - own.failed_redirects),
         broken=min(traffic.broken, failed),
         redirected=max(0, traffic.redirected - own.redirected),
         refused=max(0, traffic.refused - own.refused),
@@ -100,7 +106,28 @@ def subtract_own_requests(traffic: Traffic, own: Traffic) -> Traffic:
     )
 
 
+def _list_counts(outcome: str, *, is_usually_served: bool) -> tuple[str, ...]:
+    """The counts that may have a probe's request with this outcome, the likelier one first."""
+    if outcome not in FAILED_KINDS:
+        return (outcome,)
+    return (FAILED_KINDS[outcome], outcome) if is_usually_served else (outcome, FAILED_KINDS[outcome])
+
+
+def _get_count(traffic: Traffic, name: str) -> int:
+    """No request is in two of these counts, so `failed` is without the refusals."""
+    count: int = getattr(traffic, name)
+    return count - traffic.turned_away if name == "failed" else count
+
+
 def _make_traffic(counts: dict[str, int]) -> Traffic:
     served, redirected, refused, failed, abandoned = (counts.get(name, 0) for name in OUTCOMES)
-    succeeded = served + redirected + refused
-    return Traffic(succeeded=succeeded, redirected=redirected, refused=refused, failed=failed, abandoned=abandoned)
+    failed_refusals, failed_redirects = (counts.get(name, 0) for name in FAILED_KINDS.values())
+    return Traffic(
+        succeeded=served + redirected + refused,
+        redirected=redirected,
+        refused=refused,
+        failed=failed + failed_refusals + failed_redirects,
+        failed_refusals=failed_refusals,
+        failed_redirects=failed_redirects,
+        abandoned=abandoned,
+    )

@@ -5,8 +5,9 @@ Invariant: only successes are evidence. Silence, an unread load balancer and fir
 1. Every load balancer that is not down counts its answers, and no fault is suspected.
 2. No request has failed, was retried elsewhere or waits in a queue.
 3. No server that is out of service has got a request.
-4. Each regular server in service has served MIN_SERVER_SUCCESSES. Together they have served MIN_SUCCESSES more than
-   were open at the beginning, because those may have been sent before a change.
+4. Each regular server in service has served MIN_SERVER_SUCCESSES, and more than it has refused or redirected.
+   Together they have served MIN_SUCCESSES more than were open at the beginning, because those may have been sent
+   before a change.
 
 Example: after `maint app2`, app1 serves 7 requests and app3 serves 6, which is enough. If app3 serves none, it is not.
 """
@@ -35,7 +36,8 @@ def is_service_proved(before: Snapshot, now: Snapshot) -> bool:
         own = count_since(earlier, in_service)
         strays = count_since(earlier, (entry for entry in server.entries if not entry.serving))
         is_regular = any(not entry.backup for entry in in_service)
-        if own.failed or own.retried or strays.attempts or (is_regular and own.served < MIN_SERVER_SUCCESSES):
+        has_served = own.served >= MIN_SERVER_SUCCESSES and 2 * own.served > own.succeeded
+        if own.failed or own.retried or strays.attempts or (is_regular and not has_served):
             return False
         served_count += own.served
     return served_count >= MIN_SUCCESSES + sum(entry.sessions or 0 for entry in earlier.values())

@@ -5,7 +5,7 @@ It compares what clients get now with what they got before. Service is worse if
 1. the answer for requests or writes is worse: some fail instead of none, all instead of some, or they fail instead of
    waiting; or
 2. a bad outcome is frequent, its odds have tripled, and chance does not explain that; or
-3. a server in service has a new symptom that the totals hide, because its requests are retried or refused.
+3. a server in service has a new symptom that the totals hide, because its requests are retried.
 
 Example: 3 % of the requests failed before, and 80 % fail now. Both answers are "partly", so rule 1 finds nothing.
 The odds have risen from 3:97 to 80:20, so service is worse by rule 2.
@@ -48,7 +48,8 @@ class ServiceOutcomes(Immutable, kw_only=True):
             for entry in (entry for entry in server.entries if entry.fault and entry.serving):
                 faults.setdefault(server.name, "")
                 if (traffic := entry.traffic) and traffic.symptom and not traffic.is_recovering:
-                    faults[server.name] = f"{server.name} {_SYMPTOM_WORDS.get(traffic.symptom, 'fails requests')}"
+                    symptom = Symptom.REFUSALS if 2 * traffic.turned_away > traffic.failed else traffic.symptom
+                    faults[server.name] = f"{server.name} {_SYMPTOM_WORDS.get(symptom, 'fails requests')}"
         return cls(answers=snapshot.availability.by_name, faults=faults)
 
     def encode(self) -> dict[str, Any]:
@@ -111,7 +112,8 @@ def _is_answer_worse(before: Availability, now: Availability) -> bool:
     if _rank(now) != _rank(before):
         return _rank(now) > _rank(before)
     is_comparable = now.result is SuccessState.PARTLY and before.traffic.attempts > 0
-    return is_comparable and any(list_worse_outcomes(before.traffic, now.traffic))
+    # Refusals that have failed are errors. The others are usual ones, which come in bursts.
+    return is_comparable and bool(set(list_worse_outcomes(before.traffic, now.traffic)) - {Symptom.REFUSALS})
 
 
 def _rank(answer: Availability) -> tuple[int, bool]:

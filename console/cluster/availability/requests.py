@@ -33,7 +33,6 @@ from console.cluster.availability.meter import (
 )
 from console.cluster.availability.own_requests import subtract_own_requests
 from console.cluster.availability.slowdown import MIN_SLOW_MS
-from console.cluster.availability.symptoms import refuses_everybody
 from console.cluster.availability.visibility import is_console_impaired, is_console_offline
 from console.cluster.routing.balancer_clients import is_standby, list_other_holders
 from console.cluster.routing.serving import count_serving_by_backend, group_by_backend, group_by_state
@@ -101,11 +100,8 @@ def _are_waiting_clients_served(traffic: Traffic, snapshot: Snapshot) -> bool:
 def affects_clients(part: PoolMember | Route, snapshot: Snapshot) -> bool:
     """Its fault is known to reach clients now: no other server answers instead, and a delay is a long one."""
     traffic = part.traffic or Traffic()
-    if not part.fault or traffic.is_recovering:
+    if not part.fault or traffic.is_recovering or traffic.symptom is Symptom.REFUSALS:
         return False
-    if traffic.symptom is Symptom.REFUSALS:
-        backend = find_backend_route(part, snapshot) if isinstance(part, PoolMember) else None
-        return bool(backend and backend.traffic and backend.traffic.served) and refuses_everybody(part, traffic)
     if part.fault is Fault.STALLED:
         has_clients = isinstance(part, Route) or part.serving or (is_out_by_check(part) and traffic.waiting > 0)
         return has_clients and not 0 < traffic.longest_wait_s < MIN_HARMFUL_WAIT_S
@@ -187,15 +183,26 @@ def _find_doubts(snapshot: Snapshot, faulty: Sequence[PoolMember | Route], total
             yield Availability(is_recovering=True, evidence="requests failed or waited until a few seconds ago")
         elif traffic.symptom is Symptom.REFUSALS and not (traffic.is_recovering or has_left):
             yield Availability(evidence="many requests are refused or redirected, which may be intended")
+    if has_undecided_refusals(snapshot):
+        yield Availability(evidence="unusually many requests are refused or redirected; they have failed if that lasts")
+    yield from _find_doubts_about_speed(snapshot)
+    for key in (key for key, count in count_serving_by_backend(snapshot).items() if not count):
+        if {entry.backup for server, entry in group_by_backend(snapshot)[key] if entry.serving} == {True}:
+            yield Availability(evidence="only backup servers answer, perhaps with a maintenance page")
+
+
+def _find_doubts_about_speed(snapshot: Snapshot) -> Iterator[Availability]:
     if late := [probe.name for probe in snapshot.probes if probe.has_local_timeout]:
         yield Availability(evidence=f"the probe of {join_names(late)} timed out while this console was too busy")
     if any(route.slowdown and route.slowdown.is_harmful for route in _list_routes(snapshot.balancers)):
         yield Availability(evidence="most answers take seconds, while this console is starved too")
     if any(route.may_be_slow for route in _list_routes(snapshot.balancers)):
         yield Availability(evidence="several requests take seconds: a slowdown, or exports or long polls")
-    for key in (key for key, count in count_serving_by_backend(snapshot).items() if not count):
-        if {entry.backup for server, entry in group_by_backend(snapshot)[key] if entry.serving} == {True}:
-            yield Availability(evidence="only backup servers answer, perhaps with a maintenance page")
+
+
+def has_undecided_refusals(snapshot: Snapshot) -> bool:
+    """Whether the 4xx answers or redirects of some server look like a fault, which is not proved yet."""
+    return any(route.traffic and route.traffic.has_undecided_refusals for route in _list_routes(snapshot.balancers))
 
 
 def count_errors_per_s(balancer: Balancer) -> float | None:
@@ -310,7 +317,7 @@ def _judge_counters(
     if figure and success_rate < MIN_CLIENT_REQUESTS_PER_S and _may_count_other_probes(snapshot):
         figure = f"at least {figure}"
     share = figure or ("all" if is_complete else "some")
-    are_refusals = all(part.traffic and part.traffic.symptom is Symptom.REFUSALS for part in harmful)
+    are_refusals = 2 * traffic.turned_away > traffic.failed
     are_errors = not are_refusals and (is_sparse or routes.failed >= routes.succeeded - routes.served)
     outcome = "errors" if are_errors else "refusals or redirects"
     yield _make_answer(

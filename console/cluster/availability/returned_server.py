@@ -1,19 +1,39 @@
-"""Decides whether a server that has just returned to service fails its clients.
+"""Decides whether a server that has returned to service serves as its peers do, or fails its clients.
 
 1. Only requests since its return count, because the errors that led to its restart are still in the recent rates.
 2. It must do far worse than the other servers in the same time. What they all share is not its own fault, and is not
    ended by taking it out again.
 3. If it serves some requests, each of its backends needs another server in service, because some are better than none.
 4. Without counters, it fails if requests have got worse since its return.
+5. Its 4xx answers and redirects have failed if refusals.py says so. Until that is decided, it has not passed.
+6. It has passed when it has served some requests, and its other outcomes are few, or are refusals that its peers
+   have as well.
 
 Example: after `ready app2`, app2 fails 4 of 4 requests and the others none of 9, so app2 fails its clients. If the
 others fail all 9 too, it does not, by rule 2.
 """
 
+from enum import Enum, auto
+
 from console.base.values.immutable import Immutable
 from console.cluster.availability.proved_service import count_since, index_entries
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions, list_worse_outcomes
 from console.cluster.snapshot import PoolMember, Snapshot, Symptom, Traffic
+from console.cluster.snapshot.outcomes import add_up
+
+MIN_TRIAL_REQUESTS = 3
+"""So many successes, and as many more for each other outcome, show that a returned server works."""
+USUAL_REFUSAL_FACTOR = 1.5
+"""A server that refuses at most this many times as often as its peers refuses as they do."""
+
+
+class Trial(Enum):
+    """Whether a server has served as its peers do since its return."""
+
+    PASSED = auto()
+    FAILED = auto()
+    UNDECIDED = auto()
+    """It has answered too few requests, or too many of them look wrong for a pass, and too few for a failure."""
 
 
 class ReturnedServer(Immutable, kw_only=True):
@@ -27,12 +47,31 @@ class ReturnedServer(Immutable, kw_only=True):
         """What its clients have got since its return."""
         return self._count(self._list_entries(snapshot))
 
+    def judge(self, snapshot: Snapshot) -> Trial:
+        """The result so far. A server that has passed can still fail later."""
+        if self.describe_failure(snapshot):
+            return Trial.FAILED
+        entries = self._list_entries(snapshot)
+        own = self._count(entries)
+        if own.served < MIN_TRIAL_REQUESTS or _has_undecided_refusals(entries):
+            return Trial.UNDECIDED
+        usual = self._count(self._list_peers(snapshot, entries))
+        usual_share = (usual.refused + usual.redirected) / max(1, usual.succeeded)
+        usual_count = min(own.refused + own.redirected, USUAL_REFUSAL_FACTOR * usual_share * own.succeeded)
+        other_count = own.attempts - own.served - usual_count
+        return Trial.PASSED if own.served >= MIN_TRIAL_REQUESTS * (1 + other_count) else Trial.UNDECIDED
+
+    def has_bad_signs(self, snapshot: Snapshot) -> bool:
+        """Whether an undecided trial has more against it than too few requests, so that waiting will decide it."""
+        entries = self._list_entries(snapshot)
+        own = self._count(entries)
+        return bool(own.failed or own.retried) or 4 * own.served < 3 * own.succeeded or _has_undecided_refusals(entries)
+
     def describe_failure(self, snapshot: Snapshot) -> str:
         """Why clients would be served better without it; empty if they would not."""
         entries = self._list_entries(snapshot)
         backends = {(entry.balancer, entry.backend) for entry in entries}
-        others = (entry for server in snapshot.app_servers if server.name != self.name for entry in server.entries)
-        peers = [entry for entry in others if entry.serving and (entry.balancer, entry.backend) in backends]
+        peers = self._list_peers(snapshot, entries)
         own = self._count(entries)
         is_replaceable = backends == {(peer.balancer, peer.backend) for peer in peers}
         if not peers or not (is_replaceable or (own.failed and not own.served)):
@@ -44,14 +83,38 @@ class ReturnedServer(Immutable, kw_only=True):
         if not usual.served and (usual.failed or any(peer.fault for peer in peers)):
             return ""
         symptom = next(list_worse_outcomes(usual, own), None)
+        if own.turned_away and not usual.turned_away:  # however long it has served before
+            symptom = Symptom.ERRORS
+        if symptom is Symptom.ERRORS and 2 * own.turned_away > own.failed:
+            verb = "redirects" if own.failed_redirects > own.failed_refusals else "refuses"
+            return f"{self.name} {verb} requests: {own.failed} of its {own.answered} have failed"
         if symptom is Symptom.ERRORS:
             return f"{self.name} has failed {own.failed} of its {own.answered} requests"
-        # A few refusals or open requests are normal, so the usual rules for symptoms must confirm them.
+        # A few retries or open requests are normal, so the usual rules for symptoms must confirm them.
         return outcomes.faults.get(self.name, "") if symptom else ""
 
     def _list_entries(self, snapshot: Snapshot) -> list[PoolMember]:
         server = snapshot.find_app_server(self.name)
         return [entry for entry in server.entries if entry.serving] if server else []
 
+    def _list_peers(self, snapshot: Snapshot, entries: list[PoolMember]) -> list[PoolMember]:
+        backends = {(entry.balancer, entry.backend) for entry in entries}
+        others = (entry for server in snapshot.app_servers if server.name != self.name for entry in server.entries)
+        return [entry for entry in others if entry.serving and (entry.balancer, entry.backend) in backends]
+
     def _count(self, entries: list[PoolMember]) -> Traffic:
-        return count_since(index_entries(self.before), entries)
+        earlier = index_entries(self.before)
+        return add_up([_fail_refusals(count_since(earlier, [entry]), entry) for entry in entries])
+
+
+def _fail_refusals(counted: Traffic, entry: PoolMember) -> Traffic:
+    """Counters do not show which refusals have failed. Those of an entry have, while it has a fault from them."""
+    recent = entry.traffic
+    if recent is None or not recent.symptom or recent.is_recovering:
+        return counted
+    refusals = counted.refused if recent.failed_refusals else 0
+    return counted.fail_refusals(refusals, counted.redirected if recent.failed_redirects else 0)
+
+
+def _has_undecided_refusals(entries: list[PoolMember]) -> bool:
+    return any(entry.traffic and entry.traffic.has_undecided_refusals for entry in entries)

@@ -2,6 +2,8 @@
 
 Invariant: what a healthy site also has is no symptom, such as a scanner, a few long polls or expired sessions. These
 add to the successes, whereas a fault takes their place. comparison.py has the thresholds.
+The 4xx answers and redirects of servers are errors or nothing, as refusals.py has decided. So the symptom "refusals"
+is only for the answers of the load balancer itself.
 
 1. A bad outcome must be frequent, and must last for several intervals or come in a large burst.
 2. The errors of a backend need no more than that. Those of a frontend may all be for a scanner, so they need rule 3.
@@ -13,8 +15,9 @@ add to the successes, whereas a fault takes their place. comparison.py has the t
 6. Errors that have ended return only with a new error.
 7. A few errors among successes can fall on one server by chance, so they are compared over all their time.
 8. A fault of all servers shows first on the busiest one, which is not named while its peers have begun to fail too.
-9. Clients that repeat a pattern can send all their usual 4xx requests to one server. That adds no refusals.
-10. The errors of a backend end with those of its servers. Otherwise they would outlive their cause, and seem shared.
+9. The errors of a backend end with those of its servers. Otherwise they would outlive their cause, and seem shared.
+10. Errors that are refusals last until the server serves again. At a few requests a second, it is chance how many of
+    them a window has.
 
 Example: a backend has served 60 requests in each window. If it now serves 60 and answers 60 more with 404, a scanner
 has arrived, and there is no symptom. If it serves 20 and answers 40 with 429, it has refusals by rule 3.
@@ -41,7 +44,7 @@ from console.cluster.availability.meter import (
     is_out_by_check,
 )
 from console.cluster.availability.scattered_errors import MIN_FAILURES, ScatteredErrorDetector
-from console.cluster.snapshot import Admin, PoolMember, Route, Symptom, Traffic
+from console.cluster.snapshot import Admin, PoolMember, Symptom, Traffic
 from console.cluster.snapshot.outcomes import add_up, join_periods
 
 MIN_LASTING_INTERVALS = 3
@@ -54,20 +57,18 @@ MIN_RECOVERY_S = 1.5
 CRITICAL_LOSS_SHARE = 1 / 3
 WARNING_LOSS_SHARE = 0.1
 """Of the successes of the past."""
-MAX_BACKGROUND_REFUSALS_PER_S = 5.0
-"""Open tabs with expired sessions cause so many 4xx answers, also after all visitors have left."""
-MIN_UNSERVED_DURATION_S = 15.0
-MAX_USUAL_RISE = 1.4
 MAX_CHANCE = 1e-5
 ERROR_SYMPTOMS = (Symptom.ERRORS, Symptom.RETRIES)
 NO_TRAFFIC = Traffic()
 
 
-def judge_route(meter: TrafficMeter, *, is_frontend: bool, backend_refusals: int) -> Symptom | None:
+def judge_route(meter: TrafficMeter, *, is_frontend: bool, passed_on_count: float) -> Symptom | None:
     """The symptom of a backend or frontend, by rules 1 to 3.
 
-    `backend_refusals`: the recent 4xx answers of all backends; a frontend has sent any others itself.
+    `passed_on_count`: its recent 4xx answers and redirects that have come from servers.
     """
+    if meter.keeps_refusing:
+        return Symptom.ERRORS
     recent = meter.recent
     past = meter.past
     is_failing = has_too_many_failures(recent) and _is_lasting(meter, Symptom.ERRORS)
@@ -80,12 +81,18 @@ def judge_route(meter: TrafficMeter, *, is_frontend: bool, backend_refusals: int
     is_too_early = len(meter.intervals) < MIN_LASTING_INTERVALS and meter.symptom is not Symptom.ERRORS
     if unserved_count < MIN_REQUESTS_PER_WINDOW or is_too_early:
         return None
-    if meter.symptom is not Symptom.ERRORS and _may_be_background_refusals(recent, backend_refusals):
-        return Symptom.REFUSALS if _have_successes_ended(meter) else None
+    if 2 * min(passed_on_count, recent.refused + recent.redirected) > unserved_count:
+        return None
     if not recent.served and has_displaced_successes(recent, past, CRITICAL_LOSS_SHARE):
         return Symptom.ERRORS if is_failing or meter.is_past_observed else Symptom.REFUSALS
     is_refusing = recent.failed + recent.refused >= MIN_REQUESTS_PER_WINDOW  # some more redirects are no fault
     return Symptom.REFUSALS if is_refusing and has_displaced_successes(recent, past, WARNING_LOSS_SHARE) else None
+
+
+def refuses_everybody(route: TrafficMeter) -> bool:
+    """Whether its errors are the load balancer's own 4xx answers or redirects, which have then failed too."""
+    recent = route.recent
+    return route.symptom is Symptom.ERRORS and not recent.served and recent.succeeded > recent.failed
 
 
 def _keeps_clients_waiting(meter: TrafficMeter) -> bool:
@@ -94,18 +101,6 @@ def _keeps_clients_waiting(meter: TrafficMeter) -> bool:
     has_late_answers = meter.delayed_intervals > 1 and meter.delay.delayed >= MIN_REQUESTS_PER_WINDOW
     is_delayed = has_late_answers or _is_delayed(meter, min_intervals=2)
     return is_long and is_delayed and (_has_delay_displaced_successes(meter) or _do_all_give_up(meter.recent))
-
-
-def _may_be_background_refusals(recent: Traffic, backend_refusals: int) -> bool:
-    """The application itself refuses a few requests, which is its normal answer to a client that is logged out."""
-    is_from_servers = 2 * min(backend_refusals, recent.refused) > recent.answered - recent.served
-    return is_from_servers and recent.refused < MAX_BACKGROUND_REFUSALS_PER_S * recent.window_s
-
-
-def _have_successes_ended(meter: TrafficMeter) -> bool:
-    """Since the refusals have taken their place, no visitor and no probe has been served."""
-    is_lasting = meter.unserved.window_s >= MIN_UNSERVED_DURATION_S
-    return is_lasting and has_displaced_successes(meter.unserved, meter.past_before_refusals, CRITICAL_LOSS_SHARE)
 
 
 def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: Symptom | None) -> Symptom | None:
@@ -118,9 +113,9 @@ def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: S
     is_spreading = backend is not None and _is_spreading(backend, unsuspected)
     for entry, meter in servers:
         symptom = None if is_spreading and not meter.symptom else suspicions[meter]
-        if symptom is Symptom.REFUSALS and not meter.symptom and _have_refusals_only_moved(meter, serving):
-            symptom = None
-        if not _does_stall_continue(entry, meter, symptom, peers):
+        if meter.keeps_refusing:
+            set_symptom(meter, Symptom.ERRORS)
+        elif not _does_stall_continue(entry, meter, symptom, peers):
             set_symptom(meter, symptom if symptom and _is_confirmed(meter, symptom, peers, backend) else None)
     if backend is not Symptom.WAITING:
         return backend
@@ -134,14 +129,6 @@ def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: S
     return backend
 
 
-def _have_refusals_only_moved(suspect: TrafficMeter, serving: Sequence[TrafficMeter]) -> bool:
-    """Whether all servers together refuse no larger share than before, when its peers had a part of them (rule 9)."""
-    now = add_up([meter.recent for meter in serving])
-    before = add_up([meter.past for meter in serving])
-    had_peers_refusals = before.refused - suspect.past.refused >= MIN_SYMPTOM_COUNT
-    return had_peers_refusals and now.refused * before.answered <= MAX_USUAL_RISE * before.refused * now.answered
-
-
 def _is_spreading(symptom: Symptom, peers: Sequence[TrafficMeter]) -> bool:
     """Whether they have had this outcome since any of them last served a request (rule 8)."""
     intervals = map(add_up, zip(*(reversed(meter.intervals) for meter in peers), strict=False))
@@ -151,11 +138,11 @@ def _is_spreading(symptom: Symptom, peers: Sequence[TrafficMeter]) -> bool:
 def judge_recovery(
     backend: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]], *, has_repaired_server: bool
 ) -> None:
-    """End the errors of a backend when those of its servers have ended (rule 10).
+    """End the errors of a backend when those of its servers have ended (rule 9).
 
     `has_repaired_server`: one has just returned to service, so its own errors are forgotten.
     """
-    if backend.symptom is not Symptom.ERRORS or backend.latest.failed:
+    if backend.symptom is not Symptom.ERRORS or backend.latest.failed or backend.keeps_refusing:
         return
     failed = [meter for _, meter in servers if meter.recent.failed]
     if (failed or has_repaired_server) and all(map(is_recovering, failed)):
@@ -178,7 +165,7 @@ def judge_scattered_errors(
         outcomes = {}
     for meter in outcomes.keys() - outliers:
         are_few = meter.recent.failed <= outcomes[meter].failed and meter.recent.failed < MIN_FAILURES
-        if meter.symptom is Symptom.ERRORS and meter.recent.succeeded and are_few:
+        if meter.symptom is Symptom.ERRORS and meter.recent.succeeded and are_few and not meter.keeps_refusing:
             meter.symptom = None
     is_fault = detector.is_fault and backend.symptom in (None, Symptom.ERRORS)
     for meter in (backend, *(meter for _, meter in servers)):
@@ -224,7 +211,7 @@ def _is_confirmed(meter: TrafficMeter, symptom: Symptom, peers: Traffic, backend
 def _list_suspicions(entry: PoolMember, meter: TrafficMeter, backend: Symptom | None) -> Iterator[Symptom]:
     """The symptoms that a server may have, judged without its peers; the worst comes first.
 
-    Sticky sessions give each server another mix of requests, so its waiting and refusals must then cost successes.
+    Sticky sessions give each server another mix of requests, so its waiting must then cost successes.
     """
     recent = meter.recent
     if recent.attempts == recent.served_in_time and not meter.delayed_intervals:
@@ -235,17 +222,10 @@ def _list_suspicions(entry: PoolMember, meter: TrafficMeter, backend: Symptom | 
         yield Symptom.ERRORS
     if _is_delayed(meter, min_intervals=4) and (not entry.sticky or _has_delay_displaced_successes(meter)):
         yield Symptom.WAITING
-    for symptom in (s for s in (Symptom.WAITING, Symptom.REFUSALS) if s in frequent and _is_lasting(meter, s)):
-        is_complete = symptom is Symptom.REFUSALS and not recent.served and not entry.sticky
-        count = recent.unanswered_requests if symptom is Symptom.WAITING else recent.refused
-        is_displaced = has_displaced_successes(recent, meter.past, CRITICAL_LOSS_SHARE)
-        if count >= MIN_REQUESTS_PER_WINDOW and (is_complete or is_displaced):
-            yield symptom
-
-
-def refuses_everybody(part: PoolMember | Route, recent: Traffic) -> bool:
-    """For a server with the symptom: it gets the same clients as its peers, so its refusals cannot be intended."""
-    return isinstance(part, PoolMember) and part.serving and not (part.sticky or recent.served)
+    is_piling_up = Symptom.WAITING in frequent and recent.unanswered_requests >= MIN_REQUESTS_PER_WINDOW
+    is_displaced = is_piling_up and has_displaced_successes(recent, meter.past, CRITICAL_LOSS_SHARE)
+    if is_displaced and _is_lasting(meter, Symptom.WAITING):
+        yield Symptom.WAITING
 
 
 def _is_lasting(meter: TrafficMeter, symptom: Symptom) -> bool:
@@ -283,7 +263,7 @@ def _do_all_give_up(traffic: Traffic) -> bool:
 
 def is_recovering(meter: TrafficMeter) -> bool:
     """Whether so many requests have been served since the last bad outcome that three more would have been expected."""
-    if meter.scattered_for_s:
+    if meter.scattered_for_s or meter.keeps_refusing:
         return False
     symptom = meter.symptom
     if symptom is None or symptom is Symptom.WAITING:
@@ -301,6 +281,7 @@ def is_recovering(meter: TrafficMeter) -> bool:
 def set_symptom(meter: TrafficMeter, symptom: Symptom | None) -> None:
     """Store it by rule 6: errors return only with a new one, and not because successes leave the window."""
     had_errors = meter.symptom in ERROR_SYMPTOMS
+    meter.has_recovered &= not meter.keeps_refusing
     if symptom in ERROR_SYMPTOMS and meter.has_recovered and not had_errors:
         symptom = None
     if had_errors and (meter.recent.failed or meter.recent.retried):

@@ -1,20 +1,23 @@
 """Adds outcomes, rates and faults to the reads of each load balancer."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import chain
+from math import inf
 from typing import Any
 
 from msgspec.structs import replace
 
 from console.cluster.availability.failure_periods import FailurePeriodTracker
 from console.cluster.availability.meter import (
+    MAX_WINDOW_S,
     MIN_REQUESTS_PER_WINDOW,
     RATE_WINDOW_S,
     TrafficMeter,
     select_lower_quartile,
 )
 from console.cluster.availability.own_requests import compute_client_rates, estimate_own_requests
+from console.cluster.availability.refusals import BACKEND_DURATION_LIMITS_S, RefusalJudge, ServerReading
 from console.cluster.availability.scattered_errors import ScatteredErrorDetector
 from console.cluster.availability.slowdown import SlowdownDetector
 from console.cluster.availability.symptoms import (
@@ -27,7 +30,7 @@ from console.cluster.availability.symptoms import (
     refuses_everybody,
     set_symptom,
 )
-from console.cluster.snapshot import Admin, Health, PoolMember, Route, Symptom, Traffic
+from console.cluster.snapshot import Admin, AnswerCounters, Health, PoolMember, Route, Symptom, Traffic
 from console.cluster.snapshot.outcomes import add_up
 from console.cluster.views import BalancerView
 
@@ -54,6 +57,12 @@ class _BalancerMeters:
         self.out_of_service: set[tuple[str, str]] = set()
         self.slowdowns: defaultdict[str, SlowdownDetector] = defaultdict(SlowdownDetector)
         self.scattered_errors: defaultdict[str, ScatteredErrorDetector] = defaultdict(ScatteredErrorDetector)
+        self.refusals: dict[str, list[RefusalJudge]] = {}
+        """By backend: one for 4xx answers, and one for redirects."""
+        self.refused_for_s = 0.0
+        """Until the next interval: for how long the refusals have lasted that have just turned out to be a fault."""
+        self.was_refusing = False
+        """In the latest interval, the load balancer itself has refused all clients of a frontend or backend."""
 
 
 class RateTracker:
@@ -76,10 +85,16 @@ class RateTracker:
             reloaded = False
             present = {(False, backend.name) for backend in sides[False]}  # one that returns has old errors
             meters.routes = {key: meter for key, meter in meters.routes.items() if key in present}
-        if with_servers:
-            _excuse_late_errors(view, meters, at_s)
-        counted = _measure_routes(view, sides, meters, at_s, reloaded=reloaded)
-        by_backend = _measure_servers(view, meters, at_s, reloaded=reloaded) if with_servers else {}
+        _add_route_meters(view, sides, meters, at_s)
+        read = _read_servers(view, meters, at_s, reloaded=reloaded) if with_servers else {}
+        repaired = {name for name, readings in read.items() if _restart_returned_servers(readings, at_s)}
+        by_backend = {name: [(each.entry, each.meter) for each in readings] for name, readings in read.items()}
+        for name, readings in read.items():
+            self._judge_refusals(view.balancer, name, readings, meters, at_s)
+            _measure_servers(by_backend[name], at_s, reloaded=reloaded)
+        counted = _measure_routes(sides, meters, by_backend, at_s, reloaded=reloaded)
+        for name, members in by_backend.items():
+            _judge_backend(meters.routes.get((False, name)), members, has_repaired_server=name in repaired)
         for backend in sides[False]:
             meter = meters.routes[False, backend.name]
             detector = meters.scattered_errors[backend.name]
@@ -89,8 +104,7 @@ class RateTracker:
         if counted[True] or counted[False]:
             measured = list(chain.from_iterable(by_backend.values()))
             slow = [(entry, meter) for entry, meter in measured if meter.symptom is Symptom.WAITING]
-            refused_for_s = max(_list_refusal_times_s(measured), default=0.0)
-            self._record_client_outcomes(view, counted, slow, refused_for_s, at_s)
+            self._record_client_outcomes(view, counted, slow, meters, at_s)
         shares = self._periods.own_requests.measure_shares(view.balancer, RATE_WINDOW_S)
         entries = view.servers if with_servers else ()
         servers = tuple(_apply_meter(e, meters.servers[e.backend, e.server], at_s, shares) for e in entries)
@@ -109,6 +123,39 @@ class RateTracker:
         facts = replace(view.facts, frontends=frontends, backends=backends, needs_more_readings=is_pending)
         return replace(view, servers=servers, facts=facts)
 
+    def _judge_refusals(
+        self, balancer: str, name: str, readings: Sequence[ServerReading], meters: _BalancerMeters, at_s: float
+    ) -> None:
+        """Make the refusals that have failed due as errors, in the meters of one backend and its servers."""
+        backend = meters.routes.get((False, name))
+        if backend is None:
+            return
+        if name not in meters.refusals:
+            lifetimes = [reading.meter.lifetime for reading in readings]
+            meters.refusals[name] = [RefusalJudge(lifetimes, at_s, judges_redirects=kind) for kind in (False, True)]
+        judges = meters.refusals[name]
+        are_clients_served = not backend.has_undecided_refusals or self._are_clients_served(balancer, backend)
+        refusals, redirects = (j.add(readings, backend, at_s, are_clients_served=are_clients_served) for j in judges)
+        for entry, meter, *_ in readings:
+            meter.has_undecided_refusals = any(judge.has_doubt(entry.server) for judge in judges)
+            due = Traffic(
+                failed_refusals=refusals.get(entry.server, 0), failed_redirects=redirects.get(entry.server, 0)
+            )
+            if due.turned_away:
+                meter.due_failures += due
+                backend.due_failures += due
+            has_fault = entry.serving and any(judge.has_fault(entry.server) for judge in judges)
+            meter.keeps_refusing = has_fault and meter.sum_beyond_window(MAX_WINDOW_S).turned_away > 0
+        backend.keeps_refusing = any(reading.meter.keeps_refusing for reading in readings)
+        backend.has_undecided_refusals = any(reading.meter.has_undecided_refusals for reading in readings)
+        meters.refused_for_s = max(meters.refused_for_s, *(judge.new_fault_age_s for judge in judges))
+
+    def _are_clients_served(self, balancer: str, backend: TrafficMeter) -> bool:
+        """Whether the backend has lately served other requests than those of probes."""
+        traffic = backend.sum_beyond_window(BACKEND_DURATION_LIMITS_S[0])
+        shares = self._periods.own_requests.measure_shares(balancer, traffic.window_s)
+        return traffic.served > estimate_own_requests(traffic, shares).served
+
     def _add_probe_traffic(self, balancer: str, backend: Route) -> Route:
         if not (backend.traffic and backend.traffic.attempts):
             return backend
@@ -120,7 +167,7 @@ class RateTracker:
         view: BalancerView,
         routes: dict[bool, list[TrafficMeter]],
         slow_servers: Sequence[tuple[PoolMember, TrafficMeter]],
-        refused_for_s: float,
+        meters: _BalancerMeters,
         at_s: float,
     ) -> None:
         """What the backends got; and what the load balancer answered itself, unless that was only for a scanner."""
@@ -129,7 +176,18 @@ class RateTracker:
         counted = add_up([meter.latest for meter in backends])
         refusing = [m for m in frontends if m.symptom or 2 * m.latest.served < m.latest.answered or not backends]
         if refusing:
-            counted += add_up([meter.latest for meter in frontends]) - counted
+            sent = add_up([meter.latest for meter in frontends])
+            counted += sent.fail_refusals(counted.failed_refusals, counted.failed_redirects) - counted
+        overdue = add_up([meter.overdue_failures for meter in backends])
+        refused_for_s = meters.refused_for_s
+        meters.refused_for_s = 0.0
+        closed = next((meter for meter in (*frontends, *backends) if refuses_everybody(meter)), None)
+        if closed:
+            counted = counted.fail_refusals(counted.refused, counted.redirected)
+        if closed and not meters.was_refusing:
+            earlier = closed.recent - closed.latest
+            overdue += Traffic(failed_refusals=earlier.refused, failed_redirects=earlier.redirected)
+        meters.was_refusing = closed is not None
         slow_backends = [meter for meter in backends if meter.symptom is Symptom.WAITING]
         late = slow_backends or [meter for _, meter in slow_servers] or backends
         # The outage ends with a drain, although the requests from before it still wait.
@@ -147,18 +205,13 @@ class RateTracker:
             unserved_for_s=max((refused_for_s, *waits_s)),
             scattered_for_s=max((meter.scattered_for_s for meter in backends), default=0.0),
             has_probes=not view.facts.is_counted_in_logs,
+            overdue=overdue,
         )
 
 
 def _get_counted_s(view: BalancerView) -> float:
     """The time that the counters of this view cover."""
     return view.log_reading.latest_s - view.log_reading.first_s if view.log_reading else view.uptime_s or 0
-
-
-def _list_refusal_times_s(servers: Iterable[tuple[PoolMember, TrafficMeter]]) -> Iterator[float]:
-    for entry, meter in servers:
-        if meter.symptom is Symptom.REFUSALS and refuses_everybody(entry, meter.recent):
-            yield meter.unserved.window_s
 
 
 def _excuse_late_errors(view: BalancerView, meters: _BalancerMeters, at_s: float) -> None:
@@ -171,52 +224,85 @@ def _excuse_late_errors(view: BalancerView, meters: _BalancerMeters, at_s: float
                 meter.excused_errors += count
 
 
+def _add_route_meters(
+    view: BalancerView, sides: dict[bool, tuple[Route, ...]], meters: _BalancerMeters, at_s: float
+) -> None:
+    for is_frontend, routes in sides.items():
+        for route in routes:
+            if (is_frontend, route.name) not in meters.routes:
+                meters.routes[is_frontend, route.name] = TrafficMeter(route, at_s, _get_counted_s(view))
+
+
 def _measure_routes(
-    view: BalancerView, sides: dict[bool, tuple[Route, ...]], meters: _BalancerMeters, at_s: float, *, reloaded: bool
+    sides: dict[bool, tuple[Route, ...]],
+    meters: _BalancerMeters,
+    by_backend: dict[str, list[tuple[PoolMember, TrafficMeter]]],
+    at_s: float,
+    *,
+    reloaded: bool,
 ) -> dict[bool, list[TrafficMeter]]:
     """The meters that have ended an interval; like `sides`, by whether they are those of frontends."""
     counted: dict[bool, list[TrafficMeter]] = {True: [], False: []}
+    all_servers = list(chain.from_iterable(by_backend.values()))
     for is_frontend, routes in sides.items():
         for route in routes:
-            key = is_frontend, route.name
-            meter = meters.routes.get(key) or TrafficMeter(route, at_s, _get_counted_s(view))
-            meters.routes[key] = meter
+            meter = meters.routes[is_frontend, route.name]
             if meter.add(route, at_s, reloaded=reloaded):
                 counted[is_frontend].append(meter)
-    refusals = sum(meter.recent.refused for meter in counted[False])
-    for is_frontend, side in counted.items():
-        for meter in side:
-            set_symptom(meter, judge_route(meter, is_frontend=is_frontend, backend_refusals=refusals))
+                count = _count_passed_on(meter, all_servers if is_frontend else by_backend.get(route.name, ()))
+                set_symptom(meter, judge_route(meter, is_frontend=is_frontend, passed_on_count=count))
     return counted
 
 
-def _measure_servers(
+def _count_passed_on(route: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]]) -> float:
+    """The 4xx answers and redirects that servers have sent in the window of a route; all, if they were not read."""
+    if not servers or not (route.recent.refused or route.recent.redirected):
+        return inf
+    sent = add_up([meter.sum_beyond_window(route.recent.window_s) for _, meter in servers])
+    return sent.refused + sent.redirected + sent.turned_away
+
+
+def _read_servers(
     view: BalancerView, meters: _BalancerMeters, at_s: float, *, reloaded: bool
-) -> dict[str, list[tuple[PoolMember, TrafficMeter]]]:
-    by_backend: defaultdict[str, list[tuple[PoolMember, TrafficMeter]]] = defaultdict(list)
+) -> dict[str, list[ServerReading]]:
+    """By backend, each server with its meter and its new answers."""
+    _excuse_late_errors(view, meters, at_s)
+    by_backend: defaultdict[str, list[ServerReading]] = defaultdict(list)
     known = meters.servers
     meters.servers = {}
-    backends_with_repaired_server = set()
     for entry in view.servers:
         key = entry.backend, entry.server
         meter = known.get(key) or TrafficMeter(entry, at_s, _get_counted_s(view))
         meters.servers[key] = meter
-        if key in meters.out_of_service and entry.serving:  # it may have been repaired
-            if meter.recent.failed:
-                backends_with_repaired_server.add(entry.backend)
-            meter.forget_failures(entry, at_s)
-        by_backend[entry.backend].append((entry, meter))
+        was_away = key in meters.out_of_service or (bool(known) and key not in known)
+        counted = meter.count_new_answers(entry, reloaded=reloaded)
+        by_backend[entry.backend].append(ServerReading(entry, meter, counted, was_away and entry.serving))
     meters.out_of_service = {(entry.backend, entry.server) for entry in view.servers if not entry.serving}
-    for backend, servers in by_backend.items():
-        peer_ms = _find_usual_response_ms(servers)
-        for entry, meter in servers:
-            meter.add(entry, at_s, reloaded=reloaded, peer_ms=peer_ms)
-        route = meters.routes.get((False, backend))
-        remaining = judge_servers(servers, route.symptom if route else None)
-        if route:
-            route.symptom = remaining
-            judge_recovery(route, servers, has_repaired_server=backend in backends_with_repaired_server)
     return by_backend
+
+
+def _restart_returned_servers(readings: Sequence[ServerReading], at_s: float) -> bool:
+    """Forget their failures, because they may have been repaired. Returns whether any had some."""
+    returned = [reading for reading in readings if reading.has_returned]
+    had_failures = any(reading.meter.recent.failed for reading in returned)
+    for reading in returned:
+        reading.meter.forget_failures(reading.entry, at_s)
+    return had_failures
+
+
+def _measure_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], at_s: float, *, reloaded: bool) -> None:
+    peer_ms = _find_usual_response_ms(servers)
+    for entry, meter in servers:
+        meter.add(entry, at_s, reloaded=reloaded, peer_ms=peer_ms)
+
+
+def _judge_backend(
+    route: TrafficMeter | None, servers: Sequence[tuple[PoolMember, TrafficMeter]], *, has_repaired_server: bool
+) -> None:
+    remaining = judge_servers(servers, route.symptom if route else None)
+    if route:
+        route.symptom = remaining
+        judge_recovery(route, servers, has_repaired_server=has_repaired_server)
 
 
 def _follow_slowdown(
@@ -261,15 +347,18 @@ def _apply_meter[PartT: (PoolMember, Route)](
     if meter.intervals:
         values["requests_s"], values["errors_s"] = compute_client_rates(meter.sum_last(RATE_WINDOW_S), probe_shares)
     has_signs = not meter.symptom and (has_first_signs(meter) or _is_too_early(part, recent))
+    has_signs |= meter.has_undecided_refusals
     values["fault"] = meter.symptom and meter.symptom.fault
+    period_s = MAX_WINDOW_S if meter.keeps_refusing and not recent.failed else meter.scattered_for_s
     values["traffic"] = replace(
-        meter.sum_beyond_window(meter.scattered_for_s) if meter.scattered_for_s > recent.window_s else recent,
+        meter.sum_beyond_window(period_s) if period_s > recent.window_s else recent,
         unanswered_requests=max(0, recent.unanswered_requests),
         waiting=meter.count_waiting(),
         succeeded_per_s=meter.latest.served_in_time / max(1.0, meter.latest.window_s),
         symptom=meter.symptom,
         is_recovering=is_recovering(meter),
         needs_more_readings=has_signs or saturated is None,
+        has_undecided_refusals=meter.has_undecided_refusals,
     )
     return replace(part, **values)
 
@@ -282,9 +371,18 @@ def _is_too_early(part: PoolMember | Route, recent: Traffic) -> bool:
 
 
 def _sum_servers(view: BalancerView) -> Iterator[Route]:
-    totals: dict[str, tuple[int, int]] = {}
+    by_backend: defaultdict[str, list[PoolMember]] = defaultdict(list)
     for entry in view.servers:
         if entry.requests is not None and entry.errors is not None:
-            requests, errors = totals.get(entry.backend, (0, 0))
-            totals[entry.backend] = requests + entry.requests, errors + entry.errors
-    return (Route(name=name, requests=requests, errors=errors) for name, (requests, errors) in totals.items())
+            by_backend[entry.backend].append(entry)
+    for name, entries in by_backend.items():
+        counters = [entry.answers for entry in entries if entry.answers]
+        answers = AnswerCounters(
+            refusals=sum(each.refusals for each in counters), redirects=sum(each.redirects for each in counters)
+        )
+        yield Route(
+            name=name,
+            requests=sum(entry.requests or 0 for entry in entries),
+            errors=sum(entry.errors or 0 for entry in entries),
+            answers=answers if counters else None,
+        )

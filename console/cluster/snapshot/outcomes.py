@@ -6,6 +6,7 @@ from operator import attrgetter, sub
 from typing import Any
 
 from msgspec import field
+from msgspec.structs import replace
 
 from console.base.values.duration import format_measured_duration
 from console.base.values.immutable import Immutable
@@ -62,8 +63,11 @@ class Traffic(Immutable, kw_only=True):
     """The outcomes of requests or writes in a period. Parts can be added, and totals subtracted."""
 
     succeeded: int = 0
-    """Answered without a server error; this includes `redirected`, `refused` and `delayed`."""
+    """Answered without a failure; this includes `redirected`, `refused` and `delayed`."""
     failed: int = 0
+    failed_refusals: int = 0
+    """The failures that were 4xx answers. `availability/refusals.py` tells them from the usual ones in `refused`."""
+    failed_redirects: int = 0
     broken: int = 0
     """The failures without an answer from a server."""
     redirected: int = 0
@@ -90,6 +94,8 @@ class Traffic(Immutable, kw_only=True):
     """The symptom is only in the older part of the period."""
     needs_more_readings: bool = field(name="pending", default=False)
     """There are too few reads, or first signs of a fault."""
+    has_undecided_refusals: bool = False
+    """Unusually many requests are refused or redirected. They have failed if that lasts."""
 
     @property
     def answered(self) -> int:
@@ -99,6 +105,11 @@ class Traffic(Immutable, kw_only=True):
     def served(self) -> int:
         """Answered with what was asked for."""
         return max(0, self.succeeded - self.redirected - self.refused)
+
+    @property
+    def turned_away(self) -> int:
+        """The failures that were 4xx answers or redirects."""
+        return self.failed_refusals + self.failed_redirects
 
     @property
     def served_in_time(self) -> int:
@@ -129,6 +140,24 @@ class Traffic(Immutable, kw_only=True):
             case Symptom.REFUSALS:
                 return self.refused
 
+    def fail_refusals(self, refusals: int, redirects: int) -> Traffic:
+        """The same answers, with up to so many of the 4xx answers and of the redirects counted as failures."""
+        refusals = min(refusals, self.refused, self.succeeded)
+        redirects = min(redirects, self.redirected, self.succeeded - refusals)
+        if not (refusals or redirects):
+            return self
+        succeeded = self.succeeded - refusals - redirects
+        return replace(
+            self,
+            succeeded=succeeded,
+            failed=self.failed + refusals + redirects,
+            failed_refusals=self.failed_refusals + refusals,
+            failed_redirects=self.failed_redirects + redirects,
+            refused=self.refused - refusals,
+            redirected=self.redirected - redirects,
+            delayed=min(self.delayed, succeeded),
+        )
+
     def __add__(self, other: Traffic) -> Traffic:
         return add_up((self, other))
 
@@ -144,7 +173,9 @@ class Traffic(Immutable, kw_only=True):
         none_failed = inflect(self.answered, "the only request did not fail", f"none of {total} failed")
         without_failure = f"{total} got an answer" if has_uncounted_failures else none_failed
         parts = [f"{self.failed} of {total} failed" if self.failed else without_failure]
-        if self.refused + self.redirected > self.answered / 2:
+        if self.turned_away:
+            parts[0] += f" ({self.turned_away} refused or redirected)"
+        elif self.refused + self.redirected > self.answered / 2:
             parts.append(f"{self.refused + self.redirected} were refused or redirected")
         if self.delayed:
             longest = f" up to {format_measured_duration(self.longest_wait_s)}" if self.longest_wait_s else ""

@@ -14,7 +14,8 @@ from console.base.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure
 from console.base.system.waiting import POLL_INTERVAL_S, wait_until
 from console.base.values.freshness import MAX_OBSERVATION_AGE_S, is_not_read_yet
 from console.base.values.reason import ReasonCode, classify
-from console.cluster.availability.scattered_errors import choose_sample_s
+from console.cluster.availability.requests import has_undecided_refusals
+from console.cluster.availability.scattered_errors import MAX_SAMPLE_S, choose_sample_s
 from console.cluster.availability.visibility import is_only_write_probe_late, list_outdated_nodes
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
@@ -449,9 +450,11 @@ class Poller:
         return await self.read_standbys() if self._standbys.has_missed_host(snapshot) else snapshot
 
     def has_undecided_errors(self) -> bool:
-        """Whether clients get errors that are no fault yet, perhaps only because the readings have just begun."""
+        """Whether clients get errors or refusals that are no fault yet, perhaps because readings have just begun."""
         availability = self.snapshot().availability
-        end_s = (self._first_read_s or 0.0) + choose_sample_s(availability.requests.totals)
+        is_doubted = has_undecided_refusals(self.snapshot())
+        sample_s = MAX_SAMPLE_S if is_doubted else choose_sample_s(availability.requests.totals)
+        end_s = (self._first_read_s or 0.0) + sample_s
         return not availability.is_failing and time.monotonic() < end_s
 
     async def follow_undecided_errors(self) -> None:

@@ -75,13 +75,13 @@ def test_tabs_with_expired_sessions_are_no_fault_when_the_visitors_have_left(has
     assert not site.tracker.incidents
 
 
-@pytest.mark.parametrize(("users_per_s", "after_s", "verdict"), [(3, 17, "DEGRADED"), (10, 7, "NOT SERVING")])
-def test_servers_that_refuse_everybody_are_a_fault(users_per_s: int, after_s: int, verdict: str) -> None:
+@pytest.mark.parametrize(("users_per_s", "after_s"), [(3, 17), (10, 7)])
+def test_servers_that_refuse_everybody_are_a_fault(users_per_s: int, after_s: int) -> None:
     site = start(0)
     site.repeat(1 / users_per_s, site.send)
     site.run(70)
     site.answers = dict.fromkeys(site.answers, (404, 0.0))
-    assert {summarize(snapshot)[0] for snapshot in site.run(90)[after_s:]} == {verdict}
+    assert {summarize(snapshot)[0] for snapshot in site.run(90)[after_s:]} == {"NOT SERVING"}
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -60,12 +60,11 @@ def test_servers_whose_failures_are_repeated_elsewhere_are_no_spares() -> None:
 
 
 @pytest.mark.parametrize("make_site", SITES.values(), ids=SITES)
-def test_a_server_that_alone_refuses_is_critical_unless_it_has_other_clients(make_site: Callable[..., Site]) -> None:
+def test_a_server_that_alone_refuses_is_critical(make_site: Callable[..., Site]) -> None:
     site = start(make_site)
     site.answers["app2"] = (404, 0.0)
-    expected = ("DEGRADED", "not measured") if site.sticky else ("CRITICAL", "partly")
     for snapshot in site.run(90)[9:]:
-        assert summarize(snapshot) == (*expected, ["server-failing app2"])
+        assert summarize(snapshot) == ("CRITICAL", "partly", ["server-failing app2"])
 
 
 @pytest.mark.parametrize(("usual_per_s", "has_moved", "causes"), [(5, True, []), (1, False, ["server-failing app2"])])

@@ -115,7 +115,7 @@ def test_a_server_that_refuses_everybody_is_an_outage_until_it_leaves() -> None:
     [incident] = site.tracker.incidents
     assert [part.duration_s for part in incident.interruptions] == [pytest.approx(20, abs=2)]
     refused = sum(status == 404 for _, _, status in site.results)
-    assert incident.interruptions[0].traffic.refused == pytest.approx(refused, abs=5)
+    assert incident.interruptions[0].traffic.failed == pytest.approx(refused, abs=5)
 
 
 def test_a_scanner_does_not_turn_the_errors_into_refusals() -> None:

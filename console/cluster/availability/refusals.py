@@ -1,0 +1,303 @@
+"""Decides which 4xx answers and redirects are failed requests. From there on, they count like any other error.
+
+Invariant: they have failed if the server's peers, or the site before, get far fewer. A failure never becomes usual.
+
+1. The usual share is that of the backend in about the last ten minutes; at first, that of the load balancer's totals.
+   4xx answers and redirects each have their own, and are judged apart.
+2. A server is suspected during a series of unusually many refusals (refusal_series.py). A fault needs complete
+   evidence, one of the rules 3 and 4, and more time than the bursts of this site take.
+3. Its peers refuse far fewer in the same time, and the server serves less than its part. A scanner that stays on one
+   server only adds refusals, and clients that repeat a pattern only move the usual ones there.
+4. Or the whole backend has lost successes to refusals. A few refusals a second may be open tabs whose visitors have
+   left, so these count only after a change, or if no client is served at all.
+5. The refusals of a fault have failed from the first of the series on. The fault ends only when the server serves
+   again, or when it returns to service and is judged anew.
+
+Example: after a deployment, app2 answers 5 requests with 403, while the others serve 10. These 5 have failed, and so
+has each later one. If all three answer a client with 401 for two seconds, nothing has failed.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from enum import Enum, auto
+from math import exp, inf
+from operator import attrgetter
+from typing import NamedTuple
+
+from console.cluster.availability.comparison import OUTLIER_FACTOR, has_displaced_successes, has_lost_successes
+from console.cluster.availability.meter import MIN_REQUESTS_PER_WINDOW, RATE_WINDOW_S, TrafficMeter
+from console.cluster.availability.refusal_series import (
+    COMPLETE_EVIDENCE,
+    MIN_USUAL_SHARE,
+    REMAINING_SHARE,
+    Answers,
+    RefusalSeries,
+    SeriesStart,
+    measure_difference,
+)
+from console.cluster.snapshot import PoolMember, Traffic
+
+USUAL_PERIOD_S = 600.0
+MAX_SERIES_S = 180.0
+"""A series that is no fault by then is usual."""
+MIN_PEER_EVIDENCE = 9.0
+"""Five refusals in a row reach it, while two peers serve ten requests."""
+BURST_INTERVAL_S = 60.0
+"""If the usual refusals all came in one burst in each such time, that burst would be no fault."""
+SERVER_DURATION_LIMITS_S = (2.0, 15.0)
+BACKEND_DURATION_LIMITS_S = (15.0, 30.0)
+MAX_BURST_S = 30.0
+PARTIAL_DURATION_FACTOR = 3
+DOUBT_DURATION_SHARE = 0.2
+"""From this share of the time that a fault needs, requests are no longer reported as succeeding."""
+MAX_BACKGROUND_REFUSALS_PER_S = 5.0
+"""Open tabs with expired sessions cause so many 4xx answers, also after all visitors have left."""
+MAX_USUAL_RISE = 1.4
+MIN_LOSS_SHARE = 1 / 3
+MIN_REDIRECTED_LOSS_SHARE = 0.75
+"""Of the successes. It is higher for redirects, because better caching turns many successes into 304."""
+
+
+class Measure(Enum):
+    """What a server's refusals are compared with."""
+
+    PEERS = auto()
+    PAST = auto()
+
+
+class ServerReading(NamedTuple):
+    """One server at one reading of its load balancer."""
+
+    entry: PoolMember
+    meter: TrafficMeter
+    counted: Traffic
+    """Since the previous reading."""
+    has_returned: bool
+    """It was out of service then, or not in the backend."""
+
+
+class _Suspect:
+    """The state of one server."""
+
+    def __init__(self) -> None:
+        self.series: dict[bool, RefusalSeries] = {}
+        """By whether it is the partial one. During a fault there is only one."""
+        self.returned_s = -inf
+        self.doubt: Measure | None = None
+        """The comparison that will show a fault if the series lasts."""
+
+    @property
+    def fault(self) -> RefusalSeries | None:
+        return next((series for series in self.series.values() if series.is_fault), None)
+
+    @property
+    def is_likely_faulty(self) -> bool:
+        return any(series.is_fault or 2 * series.evidence >= COMPLETE_EVIDENCE for series in self.series.values())
+
+    def is_new_in(self, series: RefusalSeries) -> bool:
+        """Whether the series has begun soon after the server's return."""
+        return series.start.at_s - self.returned_s < BURST_INTERVAL_S
+
+
+class RefusalJudge:
+    """Judges either the 4xx answers or the redirects of the servers of one backend."""
+
+    def __init__(self, lifetimes: Sequence[Traffic], at_s: float, *, judges_redirects: bool) -> None:
+        """`lifetimes`: for each server, the load balancer's totals at the first reading."""
+        self.judges_redirects = judges_redirects
+        self.new_fault_age_s = 0.0
+        """If the latest reading has shown a fault: how long before it that has begun."""
+        self._usual = _estimate_usual([self._select(traffic) for traffic in lifetimes])
+        self._usual = Answers().add(
+            self._usual, USUAL_PERIOD_S / max([USUAL_PERIOD_S, *(t.window_s for t in lifetimes)])
+        )
+        self._suspects: dict[str, _Suspect] = {}
+        self._totals: dict[str, Answers] = {}
+        self._entries: dict[str, PoolMember] = {}
+        self._longest_burst_s = dict.fromkeys(Measure, 0.0)
+        self._read_s = at_s
+
+    def has_fault(self, server: str) -> bool:
+        """Whether its refusals have failed, and it has not been seen to serve again."""
+        return server in self._suspects and self._suspects[server].fault is not None
+
+    def has_doubt(self, server: str) -> bool:
+        """Whether its newest answers look like a fault, which is not proved yet."""
+        return server in self._suspects and self._suspects[server].doubt is not None
+
+    def add(
+        self, readings: Sequence[ServerReading], backend: TrafficMeter, at_s: float, *, are_clients_served: bool
+    ) -> dict[str, int]:
+        """By server, how many more refusals have failed. Call this before the meters get the reading.
+
+        `are_clients_served`: in the last seconds, not only the requests of probes have succeeded.
+        """
+        self._entries = {reading.entry.server: reading.entry for reading in readings}
+        self._suspects = {name: self._suspects.get(name) or _Suspect() for name in self._entries}
+        self._fade(at_s - self._read_s)
+        usual_share = (self._usual.refused + 0.5) / (self._usual.total + 1)
+        totals = {}
+        for reading in readings:
+            name = reading.entry.server
+            totals[name] = self._totals.get(name, Answers()).add(self._select(reading.counted))
+            self._follow(reading, backend, usual_share, at_s)
+        self._totals = totals
+        self._read_s = at_s
+        self.new_fault_age_s = 0.0
+        for suspect_name, suspect in self._suspects.items():
+            self._judge(suspect_name, suspect, are_clients_served=are_clients_served)
+        faults = {name: suspect.fault for name, suspect in self._suspects.items()}
+        return {name: fault.take_new_failures() for name, fault in faults.items() if fault}
+
+    def _select(self, traffic: Traffic) -> Answers:
+        count = traffic.redirected if self.judges_redirects else traffic.refused
+        return Answers(traffic.succeeded, min(count, traffic.succeeded))
+
+    def _fade(self, elapsed_s: float) -> None:
+        """Old answers count less and less. During a fault there are no new ones, so the past then stays as it was."""
+        if not any(suspect.fault for suspect in self._suspects.values()):
+            factor = exp(-elapsed_s / USUAL_PERIOD_S)
+            self._usual = Answers().add(self._usual, factor)
+            self._longest_burst_s = {measure: factor * time_s for measure, time_s in self._longest_burst_s.items()}
+
+    def _follow(self, reading: ServerReading, backend: TrafficMeter, usual_share: float, at_s: float) -> None:
+        """Begin, extend or end the series of one server (rule 2)."""
+        suspect = self._suspects[reading.entry.server]
+        answers = self._select(reading.counted)
+        if reading.has_returned:
+            suspect.series.clear()
+            suspect.returned_s = at_s
+        if answers.refused and not suspect.fault and len(suspect.series) < 2:
+            start = SeriesStart(self._read_s, self._totals, (backend.past, backend.recent), reading.meter.past)
+            for is_partial in (False, True):
+                suspect.series.setdefault(is_partial, RefusalSeries(start, usual_share, at_s, is_partial=is_partial))
+        if not suspect.fault and False not in suspect.series:
+            self._usual = self._usual.add(answers)
+        for series in list(suspect.series.values()):
+            series.add(answers, usual_share, at_s)
+            if not series.evidence or (not series.is_fault and at_s - series.start.at_s > MAX_SERIES_S):
+                self._end_series(suspect, series)
+
+    def _end_series(self, suspect: _Suspect, series: RefusalSeries) -> None:
+        """Answers that were held back become usual, unless they were a fault."""
+        del suspect.series[series.is_partial]
+        if series.is_fault or series.is_partial:
+            return
+        self._usual = self._usual.add(series.answers)
+        if suspect.doubt:
+            burst_s = min(MAX_BURST_S, series.duration_s)
+            self._longest_burst_s[suspect.doubt] = max(self._longest_burst_s[suspect.doubt], burst_s)
+
+    def _judge(self, name: str, suspect: _Suspect, *, are_clients_served: bool) -> None:
+        """Set the doubt about one server, or make its series a fault (rules 3 and 4)."""
+        earlier_doubt = suspect.doubt
+        suspect.doubt = None
+        if suspect.fault or not (self._entries[name].serving or suspect.is_likely_faulty):
+            return
+        for series in sorted(suspect.series.values(), key=attrgetter("is_partial")):
+            if series.is_fault or not _is_worth_judging(suspect, series):
+                continue
+            is_complete = series.evidence >= COMPLETE_EVIDENCE
+            if difference := self._compare_with_peers(name, suspect, series):
+                needed_s = self._choose_duration_s(series, Measure.PEERS)
+                if is_complete and difference >= MIN_PEER_EVIDENCE and series.duration_s >= needed_s:
+                    self._begin_fault(suspect, series)
+                    return
+                has_lasted = self._read_s - series.start.at_s >= DOUBT_DURATION_SHARE * needed_s
+                is_notable = 3 * difference >= MIN_PEER_EVIDENCE and has_lasted
+                if is_notable or (suspect.is_new_in(series) and not series.answers.served):
+                    suspect.doubt = Measure.PEERS
+            elif not series.is_partial:
+                self._compare_with_past(suspect, series, are_clients_served=are_clients_served)
+        if False in suspect.series and self._entries[name].serving:  # a doubt ends with its series, and not by chance
+            suspect.doubt = suspect.doubt or earlier_doubt
+
+    def _compare_with_peers(self, name: str, suspect: _Suspect, series: RefusalSeries) -> float:
+        """The evidence for rule 3; 0 if that rule does not apply."""
+        entry = self._entries[name]
+        own = series.answers
+        peers = Answers()
+        peer_weight = 0
+        for other, answers in self._list_answers_since(series):
+            if other != name and answers.total and not self._suspects[other].is_likely_faulty:
+                peers = peers.add(answers)
+                peer_weight += self._entries[other].weight or 1
+        usual = series.usual_share
+        have_only_moved = own.add(peers).share <= MAX_USUAL_RISE * usual and 2 * peers.share < usual
+        if not peers.total or have_only_moved:
+            return 0.0
+        if not entry.sticky:
+            due_count = peers.served * (entry.weight or 1) / peer_weight
+            serves_less = own.served <= (1 - own.share / 2) * due_count
+        elif suspect.is_new_in(series):  # its clients have moved to the others, so its past is no measure
+            serves_less = own.share >= 1 - REMAINING_SHARE and own.refused >= MIN_REQUESTS_PER_WINDOW
+        else:
+            serves_less = has_displaced_successes(
+                self._to_traffic(own, series), series.start.server_past, MIN_LOSS_SHARE
+            )
+        return measure_difference(own, peers) if serves_less else 0.0
+
+    def _compare_with_past(self, suspect: _Suspect, series: RefusalSeries, *, are_clients_served: bool) -> None:
+        """Apply rule 4. The servers of such a fault all fail from the same reading on, so that none is blamed."""
+        total = Answers()
+        for _, answers in self._list_answers_since(series):
+            total = total.add(answers)
+        traffic = self._to_traffic(total, series)
+        pasts = series.start.backend_pasts
+        loss_share = MIN_REDIRECTED_LOSS_SHARE if self.judges_redirects else MIN_LOSS_SHARE
+        is_dense = total.refused >= MAX_BACKGROUND_REFUSALS_PER_S * traffic.window_s
+        needed_s = self._choose_duration_s(series, Measure.PAST)
+        is_far_more = 1 - total.share <= (1 - loss_share) * (1 - series.usual_share)
+        if not (is_far_more and any(has_displaced_successes(traffic, past, loss_share) for past in pasts)):
+            if series.duration_s >= needed_s and not any(has_lost_successes(traffic, p, loss_share) for p in pasts):
+                self._end_series(suspect, series)  # a scanner, which must not seem new when the visitors leave
+            return
+        is_sudden = is_dense and series.usual_share < MIN_USUAL_SHARE and total.share >= 1 - REMAINING_SHARE
+        if is_sudden and not self._longest_burst_s[Measure.PAST]:
+            needed_s = RATE_WINDOW_S - 1
+        may_be_tabs = are_clients_served and not is_dense and not suspect.is_new_in(series)
+        if series.evidence >= COMPLETE_EVIDENCE and series.duration_s >= needed_s and not may_be_tabs:
+            for each in self._suspects.values():
+                if not each.fault and False in each.series:
+                    self._begin_fault(each, each.series[False])
+        elif series.duration_s >= DOUBT_DURATION_SHARE * needed_s:
+            suspect.doubt = Measure.PAST
+
+    def _choose_duration_s(self, series: RefusalSeries, measure: Measure) -> float:
+        """For how long refusals must last to be no burst. All servers share a burst far more often than one has it."""
+        shortest_s, longest_s = SERVER_DURATION_LIMITS_S if measure is Measure.PEERS else BACKEND_DURATION_LIMITS_S
+        burst_s = series.usual_share * BURST_INTERVAL_S * (1 if measure is Measure.PEERS else 2)
+        duration_s = max(shortest_s, min(longest_s, burst_s), 2 * self._longest_burst_s[measure])
+        return PARTIAL_DURATION_FACTOR * duration_s if series.is_partial else duration_s
+
+    def _begin_fault(self, suspect: _Suspect, series: RefusalSeries) -> None:
+        """Where many requests are still served, the partial series has the first refusals."""
+        if series.answers.share < 1 - 2 * REMAINING_SHARE:
+            series = suspect.series.get(True, series)
+        series.is_fault = True
+        suspect.series = {series.is_partial: series}
+        suspect.doubt = None
+        self.new_fault_age_s = max(self.new_fault_age_s, self._read_s - series.start.at_s)
+
+    def _list_answers_since(self, series: RefusalSeries) -> Iterator[tuple[str, Answers]]:
+        earlier: Mapping[str, Answers] = series.start.totals
+        return ((name, total.add(earlier.get(name, Answers()), -1)) for name, total in self._totals.items())
+
+    def _to_traffic(self, answers: Answers, series: RefusalSeries) -> Traffic:
+        window_s = self._read_s - series.start.at_s
+        return Traffic(succeeded=round(answers.total), refused=round(answers.refused), window_s=window_s)
+
+
+def _is_worth_judging(suspect: _Suspect, series: RefusalSeries) -> bool:
+    """Whether it has enough evidence for a doubt. A server that has just returned needs less."""
+    is_first = suspect.is_new_in(series) and not series.is_partial
+    return series.evidence >= COMPLETE_EVIDENCE / (4 if is_first else 2)
+
+
+def _estimate_usual(servers: Sequence[Answers]) -> Answers:
+    """The sum without the servers that have refused far more than the best one: their fault may be an old one."""
+    lowest_share = min(((each.refused + 1) / (each.total + 2) for each in servers), default=0.0)
+    usual = Answers()
+    for each in servers:
+        if each.share <= max(MIN_USUAL_SHARE, min(OUTLIER_FACTOR * lowest_share, (1 + lowest_share) / 2)):
+            usual = usual.add(each)
+    return usual
