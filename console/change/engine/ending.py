@@ -7,7 +7,7 @@
    restart would give it clients again.
 4. A reload has no rollback. If clients fail after it, the standby gets them.
 5. If service gets worse, the run stops and the operator decides, because the cause may be another one. It is rolled
-   back at once only after the stop of a service, or if all requests fail.
+   back at once only after the stop of a service, if all requests fail, or if the other servers are overloaded.
 6. If clients fail after the last step, the run is rolled back where that can help. Otherwise its steps are kept.
 7. If the Primary cannot be handed back at the end, only that is given up. The purpose of the run holds without it.
 8. A run whose command has failed has ended. Only the runbook knows what reverses that command.
@@ -71,6 +71,8 @@ class Signal(Immutable):
     is_resumed_after_failure: bool = False
     """The operator has resumed the run although clients failed after it, and so has chosen to keep it."""
     do_all_requests_fail: bool = False
+    is_overloaded: bool = False
+    """The other servers become ever slower without the target."""
     do_other_servers_work: bool = False
     detour_reason: str = ""
     """How clients fail, if the standby has just passed its test; else empty."""
@@ -214,7 +216,7 @@ def _choose_for_regression(plan: Plan, number: int, signal: Signal) -> Ending:
             return Ending(Reaction.KEEP_AS_DONE, f"service got worse meanwhile: {signal.message}")
         if step.op.stopped_service and step.undo and signal.can_run_be_cause:
             return Ending(Reaction.ROLL_BACK, reason)
-    if done and signal.do_all_requests_fail and _can_rollback_help(plan, done, signal):
+    if done and (signal.do_all_requests_fail or signal.is_overloaded) and _can_rollback_help(plan, done, signal):
         return Ending(Reaction.ROLL_BACK_AND_MEASURE, reason)
     reason = f"service got worse after step {done} of {len(plan.steps)}: {signal.message}"
     return Ending(Reaction.STOP_FOR_REGRESSION, reason)

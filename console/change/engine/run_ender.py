@@ -108,6 +108,7 @@ class RunEnder:
         signal = replace(
             signal, can_run_be_cause=service.can_be_cause(), has_returned_server=service.returned_server is not None
         )
+        signal = replace(signal, is_overloaded=service.is_overloaded)
         outage = replace(signal, do_all_requests_fail=True)
         would_outage_matter = choose_ending(plan, number, outage) != choose_ending(plan, number, signal)
         return outage if would_outage_matter and await service.may_have_stopped_service() else signal

@@ -20,6 +20,7 @@ accepted that harm, or the remaining work restores service. `cluster/availabilit
    again. `cluster/availability/returned_server.py` defines that.
 9. A run with which a runbook repairs a fault of its servers is not stopped by failing requests. The counters may show
    that fault only after its first step. Rule 8 still applies, and the runbook judges the site at its end.
+10. Service is also worse if the other servers become ever slower without the target (overload_watch.py).
 
 Example: `restart app2` has drained app2, and the other servers begin to fail under the load. By rule 1 the run ends
 before it stops app2. The same errors right after the step-down of `restart db1` are tolerated by rule 3.
@@ -30,6 +31,7 @@ from math import inf
 
 from console.base.system.waiting import wait_until
 from console.change.engine.address_guard import AddressGuard
+from console.change.engine.overload_watch import OverloadWatch
 from console.change.engine.request_watch import RequestWatch
 from console.change.engine.responsibility import can_have_caused_failure
 from console.change.engine.run import Run
@@ -70,6 +72,7 @@ class ServiceGuard:
         self._poller = poller
         self._before = poller.snapshot()
         self._baseline = ServiceOutcomes(answers={}, faults={})
+        self._overload = OverloadWatch(run.plan.target, self._before)
         self._tolerated_until_s = 0.0
         self._interrupted = False
         self._recovered_at_s = inf
@@ -81,6 +84,11 @@ class ServiceGuard:
     @property
     def returned_server(self) -> ReturnedServer | None:
         return self._run.returned_server
+
+    @property
+    def is_overloaded(self) -> bool:
+        """Whether the other servers have been seen not to carry the load of the target."""
+        return self._overload.overload is not None
 
     def describe_server_failure(self) -> str:
         """How the server that this run has returned fails its clients; empty if it does not."""
@@ -127,6 +135,7 @@ class ServiceGuard:
     def record_baseline(self) -> None:
         self._before = self._poller.snapshot()
         self._baseline = ServiceOutcomes.from_snapshot(self._before)
+        self._overload = OverloadWatch(self._run.plan.target, self._before)
 
     def can_be_cause(self) -> bool:
         """Whether this run can have caused what clients get now."""
@@ -284,7 +293,7 @@ class ServiceGuard:
         due_s = min(began_s, watch.began_s if watch else inf) + delay_s
         if snapshot.availability.needs_more_readings and not is_outage_confirmed(self._run.plan):
             due_s = began_s + (MAX_REFUSAL_WAIT_S if has_undecided_refusals(snapshot) else FAULT_CONFIRMATION_S)
-        return bool(self._compare(snapshot)) or time.monotonic() < due_s
+        return bool(self._compare(snapshot)) or self._overload.has_first_signs or time.monotonic() < due_s
 
     def _compare(self, snapshot: Snapshot) -> str:
         """What has got worse since the first step, apart from what rules 5 to 7 and 9 ignore; or nothing."""
@@ -304,7 +313,10 @@ class ServiceGuard:
             ignored |= {
                 name for name, before in self._baseline.answers.items() if before.result is not SuccessState.YES
             }
-        return "; ".join(list_regressions(self._baseline, ServiceOutcomes.from_snapshot(snapshot), ignored))
+        if "requests" not in ignored:
+            self._overload.add_reading(snapshot, time.monotonic())
+        regressions = list_regressions(self._baseline, ServiceOutcomes.from_snapshot(snapshot), ignored)
+        return "; ".join(filter(None, (self._overload.overload, *regressions)))
 
 
 def _is_service_stopped(plan: Plan, snapshot: Snapshot) -> bool:

@@ -29,7 +29,7 @@ class SlowdownMeter:
         self._backends = {
             key: (backend, _ResponseTimes(usual_ms, BACKEND_MARGIN_MS, MIN_REQUESTS_PER_WINDOW, now_s))
             for key, backend in _index_backends(before).items()
-            if (usual_ms := _find_usual_ms(backend)) is not None
+            if (usual_ms := find_usual_ms(backend)) is not None
         }
         self._probes: dict[str, tuple[Probe, _ResponseTimes]] = {}
         self._read_probes(before, now_s)
@@ -69,7 +69,7 @@ class _ResponseTimes:
 
     def __init__(self, usual_ms: float, margin_ms: float, min_answers: int, now_s: float) -> None:
         self._usual_ms = usual_ms
-        self._limit_ms = max(SLOW_FACTOR * usual_ms, usual_ms + margin_ms)
+        self._limit_ms = choose_slow_ms(usual_ms, margin_ms)
         self._min_answers = min_answers
         self._read_s = now_s
         self._earlier_series = Traffic()
@@ -114,6 +114,11 @@ class _ResponseTimes:
         self._slow_readings = 0
 
 
+def choose_slow_ms(usual_ms: float, margin_ms: float = BACKEND_MARGIN_MS) -> float:
+    """The response time from which answers are clearly slow (rule 2)."""
+    return max(SLOW_FACTOR * usual_ms, usual_ms + margin_ms)
+
+
 def _index_backends(snapshot: Snapshot) -> dict[tuple[str, str], Route]:
     return {(lb.name, backend.name): backend for lb in snapshot.balancers for backend in lb.facts.backends}
 
@@ -124,8 +129,8 @@ def _is_measurable(before: Route, now: Route, answers: Traffic) -> bool:
     return answers.timed >= MIN_REQUESTS_PER_WINDOW or abs(new_ms - old_ms) > ROUNDING_ERROR_MS
 
 
-def _find_usual_ms(backend: Route) -> float | None:
-    """The last seconds count too: a slowdown that began just before the run is not its effect."""
+def find_usual_ms(backend: Route) -> float | None:
+    """Its response time before a run, or None. The last seconds count too: an earlier slowdown is not its effect."""
     answers = backend.answers
     if answers is None or answers.mean_response_ms is None or answers.response_sample_count < MIN_REQUESTS_PER_WINDOW:
         return None

@@ -175,6 +175,8 @@ class StepRunner:
         if plan.steps and (result := await self._measure_after_last_step()).failure:
             do_others_work = result.do_some_succeed and self._are_other_servers_serving()
             return Signal(SignalKind.CLIENTS_FAIL, result.failure, do_other_servers_work=do_others_work)
+        if failure := self._guards.service.describe_server_failure():  # it may have begun during that measurement
+            return Signal(SignalKind.SERVER_FAILED, failure)
         missed = (
             describe_missed_clients(plan, self._cluster.poller.snapshot())
             or await describe_failed_return(plan, self._cluster)
