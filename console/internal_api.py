@@ -23,6 +23,7 @@ from console.ports.host_preparation import FileState as FileState
 from console.ports.key_masking import KEY_MASK as KEY_MASK
 from console.ports.key_masking import read_masking_functions as read_masking_functions
 from console.ports.protocols.commands import Command as Command
+from console.ports.protocols.commands import find_shell_text as find_shell_text
 from console.ports.protocols.reboot import Kernels as Kernels
 from console.ports.protocols.request_path import NamedService as NamedService
 from console.ports.protocols.request_path import PathService as PathService

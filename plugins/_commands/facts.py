@@ -17,6 +17,9 @@ UPDATE_COMMANDS = {
     "zypper": "zypper --non-interactive update",
 }
 """Each installs new kernels too, asks nothing, keeps edited files, and fails if a repository cannot be read."""
+CUT_MARK = "[cut] "
+"""The supervisor writes it where it has dropped the beginning of a long output."""
+CUT_LINE_NOTE = "(a line of more than 1 MiB is not shown)"
 SYSTEM_SCRIPT = """
 cat /proc/sys/kernel/random/boot_id && echo "$WATCHKEEPER_LAB_NODE" || exit
 for name; do command -v "$name" || true; done"""
@@ -35,7 +38,7 @@ class HostFact(Fact[CommandHost]):
 
 
 class StateFact(Fact[tuple[CommandState, str]]):
-    """The state of the command with this folder, and the end of its output."""
+    """The state of the command with this folder, and the whole lines that have the last bytes of its output."""
 
     folder: str
     output_bytes: int
@@ -55,6 +58,6 @@ class StateFact(Fact[tuple[CommandState, str]]):
             exit_code=None if ending in ("", "timeout") else int(ending),
             has_timed_out=ending == "timeout",
         )
-        if len(output.encode()) >= self.output_bytes:  # masking cannot recognize a line without its beginning
-            output = output.partition("\n")[2]
+        if output.startswith(CUT_MARK):  # masking cannot recognize a line without its beginning
+            output = f"{CUT_LINE_NOTE}\n{output.partition('\n')[2]}"
         return state, output

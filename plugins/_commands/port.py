@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from console.api import CommandHost, CommandState, Context, Refused, Unclear
-from console.internal_api import Command
+from console.internal_api import Command, find_shell_text
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
@@ -28,6 +28,8 @@ START_SCRIPT = load_script(__file__, "start.sh")
 SUPERVISOR_SCRIPT = load_script(__file__, "supervise.sh")
 REMOVE_SCRIPT = 'rm -rf -- "$1"'
 """It is sent to a shell, because sudo was asked only for that."""
+TEXT_SCRIPT = load_script(__file__, "run_text.sh")
+CHOOSE_SHELL_SCRIPT = 'command -v bash >/dev/null && exec bash --norc -c "$1" bash "$2"; exec sh -c "$1" sh "$2"'
 READ_DEADLINE_S = 10.0
 START_DEADLINE_S = 25.0
 OUTPUT_BYTES = 4000
@@ -56,7 +58,7 @@ class Commands:
 
     async def start(self, command: Command) -> None:
         commands = await self._make_changing_runner(command)
-        argv = _add_user(command)
+        argv = _add_user(command.user, _add_shell(command.argv))
         if not command.node:  # the local shell sets the locale C, which Ansible refuses
             argv = ("env", f"LC_ALL={os.environ.get('LC_ALL', '')}", *argv)
         arguments = (SUPERVISOR_SCRIPT, FOLDER_PREFIX + command.id, str(math.ceil(command.timeout_s)), *argv)
@@ -73,7 +75,9 @@ class Commands:
 
     def format_command(self, command: Command) -> str:
         sudo = {"": (), "root": ("sudo",)}.get(command.user, ("sudo", "-u", command.user))
-        line = shlex.join((*sudo, "timeout", str(math.ceil(command.timeout_s)), *command.argv))
+        text = find_shell_text(command.argv)
+        argv = command.argv if text is None else ("bash", "-eo", "pipefail", "-c", text)
+        line = shlex.join((*sudo, "timeout", str(math.ceil(command.timeout_s)), *argv))
         return f"{command.node or 'this machine'}: {line}"
 
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
@@ -115,6 +119,12 @@ class Commands:
         return CommandRunner(shells.on(host), READ_DEADLINE_S, host=host, label=node, node=node)
 
 
-def _add_user(command: Command) -> Sequence[str]:
+def _add_shell(argv: Sequence[str]) -> Sequence[str]:
+    """The words that run a typed text with the host's bash, or else with its sh; other commands as they are."""
+    text = find_shell_text(argv)
+    return argv if text is None else ("sh", "-c", CHOOSE_SHELL_SCRIPT, "sh", TEXT_SCRIPT, text)
+
+
+def _add_user(user: str, argv: Sequence[str]) -> Sequence[str]:
     """The supervisor stays root, so that the user of the command cannot change its result."""
-    return command.argv if command.user in ("", "root") else ("runuser", "-u", command.user, "--", *command.argv)
+    return argv if user in ("", "root") else ("runuser", "-u", user, "--", *argv)

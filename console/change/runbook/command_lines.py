@@ -1,28 +1,41 @@
-"""The words of a command, from the text of a runbook and the values of its parameters.
+"""The words of a command that a runbook gives as a list, from its text and the values of its parameters.
 
-1. No shell reads the words. A value stays within its word, whatever characters it has.
-2. The runbook names the program, and any script for a shell, so no value can be a part of either.
+1. The console starts the program without a shell. A value stays within its word, and cannot be the program.
+2. That program may hand a word to a shell, and no list of such programs is complete. So a value may have only
+   characters that no shell interprets wherever one might read it:
+   a. in a word that itself has a space or another of a shell's characters;
+   b. after `ssh`, and after other programs that join their arguments into a line;
+   c. after the option `-c` or `--command`, unless it belongs to a script file;
+   d. among the options of a shell, until its script.
 3. A value cannot become an option: one that begins a word with a dash needs `--` before it.
-4. A parameter of the type `command` is a whole command, which the operator has typed. Quotes group its words.
-5. No word may have a secret, because plans, the journal, the team and the host's process list all show commands.
 
-Example: with `file = "a b; reboot"`, `["cp", "{file}", "/etc"]` has three words.
+Example: with `file = "a b; reboot"`, `["cp", "{file}", "/etc"]` has three words, and `["flock", "/run/x", "-c",
+"cp {file} /etc"]` is refused.
 """
 
 import re
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import dropwhile, pairwise
 from pathlib import PurePosixPath
 
-from console.base.secrets import hide_secrets
 from console.change.values.action import ParameterValue
 
 WORD_PLACEHOLDER_PATTERN = re.compile(r"(?<![$%]){([a-z_-]+)}")
 """Leaves `${name}` to a shell, `%{name}` to curl, and `{}` to find."""
-SHELL_PROGRAMS = ("sh", "bash", "dash", "ash", "ksh", "zsh", "su", "runuser")
-SCRIPT_OPTION_PATTERN = re.compile(r"-[a-z]*c[a-z]*|--command")
-SHELL_OPERATOR_PATTERN = re.compile(r"[;&|<>]+")
-SCRIPT_FIX = """pass it after the script, as in ["sh", "-c", 'cat "$1"', "sh", "{name}"]"""
+SHELL_CHARACTER_PATTERN = re.compile(r"[^\w@%+=:,./-]")
+"""Every character but those that are known to mean nothing to a shell."""
+SHELL_PATTERN = re.compile(r"(?:a|ba|c|da|fi|k|mk|rba|tc|z)?sh|su|runuser")
+JOINING_PROGRAM_PATTERN = re.compile(
+    r"(?<![\w.-])(?:[\w-]*ssh|slogin|pdsh|clush|eval|watch|parallel|sg|tmux)(?![\w./-])"
+)
+COPYING_PROGRAMS = ("scp", "rsync")
+"""The shell of the other host may read a path after `host:`."""
+SCRIPT_OPTION_PATTERN = re.compile(r"-[A-Za-z]*c|--(?:session-)?command=?")
+BRACE_PROGRAM_PATTERN = re.compile(r"\b(?:[gmn]?awk|[jy]q|sed|perl)\b")
+"""Their own languages have names in braces, as in `{print}`."""
+SCRIPT_EXAMPLE = """["sh", "-c", 'cat "$1"', "sh", "{%s}"]"""
+OPERATOR_CHARACTERS = ";&|<>\n"
 
 
 def format_value(value: ParameterValue) -> str:
@@ -31,61 +44,112 @@ def format_value(value: ParameterValue) -> str:
 
 
 def split_command(line: str) -> tuple[str, ...]:
-    """Rule 4. Raises ValueError with the fix."""
-    try:
-        words = shlex.split(line)
-        lexer = shlex.shlex(line, punctuation_chars=True)
-        lexer.commenters = ""
-        lexer.whitespace_split = True
-        operators = [token for token in lexer if SHELL_OPERATOR_PATTERN.fullmatch(token)]
-    except ValueError:
-        raise ValueError("a quotation is not closed") from None
-    # A word that was quoted or escaped, such as the `\;` of find, is no operator.
-    if unquoted := [token for token in operators if not re.search(rf"""[\\'"]{re.escape(token)}""", line)]:
-        raise ValueError(f"no shell reads it, so `{unquoted[0]}` would be an argument; write sh -c '…'")
-    _check_words(words)
+    """The words of a typed command, as 0.8.0 has run them without a shell. Raises ValueError if it needs one."""
+    words = shlex.split(line)
+    unquoted = re.sub(r"""(?s)\\.|'[^']*'|"(?:\\.|[^"\\])*\"""", "", line.strip())
+    if operator := next((character for character in unquoted if character in OPERATOR_CHARACTERS), None):
+        raise ValueError(f"no shell reads it, so {operator!r} would be an argument")
     return tuple(words)
 
 
-def check_template(words: Sequence[str], parameters: Collection[str]) -> None:
-    """Rule 2. Raises ValueError with the fix."""
+def check_template(words: Sequence[str]) -> None:
+    """Raises ValueError with the fix unless the runbook itself names the program (rule 1)."""
     _check_words(words)
     if WORD_PLACEHOLDER_PATTERN.search(words[0]):
         raise ValueError('the program cannot come from a parameter; for a whole command, use type = "command"')
-    for index in _find_scripts(words):
-        if name := next((name for name in WORD_PLACEHOLDER_PATTERN.findall(words[index]) if name in parameters), ""):
-            raise ValueError(f"a shell would run the value of {{{name}}}; {SCRIPT_FIX.replace('name', name)}")
 
 
 def list_word_parameters(words: Sequence[str]) -> Iterator[str]:
-    """The names in braces, without those in a script, which belong to its shell."""
-    scripts = _find_scripts(words)
-    for index, word in enumerate(words):
-        yield from () if index in scripts else WORD_PLACEHOLDER_PATTERN.findall(word)
+    """All names in braces. Each is replaced if the runbook has such a parameter."""
+    for word in words:
+        yield from WORD_PLACEHOLDER_PATTERN.findall(word)
 
 
-def fill_words(words: Sequence[str], values: Mapping[str, ParameterValue]) -> tuple[str, ...]:
-    """Rules 1, 3 and 5. Raises ValueError with the fix."""
-    scripts = _find_scripts(words)
-    filled = []
+def list_required_parameters(words: Sequence[str]) -> Iterator[str]:
+    """The names in braces that must be parameters. In a script, an unknown one belongs to its language."""
     for index, word in enumerate(words):
-        text = WORD_PLACEHOLDER_PATTERN.sub(lambda match: format_value(values.get(match[1], match[0])), word)
-        is_option = text.startswith("-") and not word.startswith("-")
-        is_argument_of_script = any(script + 1 < index for script in scripts)
-        if is_option and "--" not in words[:index] and not is_argument_of_script:
-            problem = f"the value of {word} begins with a dash, so {words[0]} would take it for an option"
-            raise ValueError(f'{problem}; write ./ before a file name, or "--" before it in the runbook')
-        filled.append(word if index in scripts else text)
+        before = words[:index]
+        is_script = _follows_script_option(before) or _is_among_shell_options(before)
+        if not is_script and not BRACE_PROGRAM_PATTERN.search(" ".join((*before, word))):
+            yield from WORD_PLACEHOLDER_PATTERN.findall(word)
+
+
+def fill_words(
+    words: Sequence[str], values: Mapping[str, ParameterValue], *, accepted: Collection[str] = ()
+) -> tuple[str, ...]:
+    """The words with these values. Raises ValueError with the fix, except for the `accepted` parameters."""
+    texts = {name: format_value(value) for name, value in values.items()}
+    for index, word in enumerate(words):
+        for placeholder in WORD_PLACEHOLDER_PATTERN.finditer(word):
+            if placeholder[1] in texts and placeholder[1] not in accepted:
+                _check_value(words[:index], placeholder, texts)
+    filled = tuple(_fill_word(word, texts) for word in words)
     _check_words(filled)
-    return tuple(filled)
+    return filled
 
 
-def _find_scripts(words: Sequence[str]) -> set[int]:
-    """The positions of the words that a shell would run: the first after its `-c` that is no option."""
-    shell = next((index for index, word in enumerate(words) if PurePosixPath(word).name in SHELL_PROGRAMS), len(words))
-    options = (index for index in range(shell + 1, len(words)) if SCRIPT_OPTION_PATTERN.fullmatch(words[index]))
-    first = next(options, len(words))
-    return set([index for index in range(first + 1, len(words)) if not words[index].startswith("-")][:1])
+def _fill_word(word: str, texts: Mapping[str, str]) -> str:
+    return WORD_PLACEHOLDER_PATTERN.sub(lambda placeholder: texts.get(placeholder[1], placeholder[0]), word)
+
+
+def _check_value(before: Sequence[str], placeholder: re.Match[str], texts: Mapping[str, str]) -> None:
+    """Raises ValueError by rules 2 and 3 for one value, in the word that follows those `before`."""
+    name = placeholder[1]
+    word = placeholder.string
+    character = SHELL_CHARACTER_PATTERN.search(texts[name])
+    if character and _may_shell_read(before, placeholder):
+        raise ValueError(
+            f"the value of {{{name}}} has the character {character[0]!r}, and a shell may read it there. "
+            f"Give a value without it, or pass it as a word of its own and without ssh, as in {SCRIPT_EXAMPLE % name}"
+        )
+    beginning = _fill_word(word[: placeholder.start()], texts)
+    if not beginning and _follows_script_option(before) and _is_among_shell_options(before):
+        raise ValueError(f'a shell would run the value of {{{name}}}; for a whole command, use type = "command"')
+    begins_word = not beginning or (_has_shell_characters(word) and beginning.rstrip("'\"")[-1:].isspace())
+    is_argument_of_script = any(_follows_script_option(before[:index]) for index in range(len(before) - 1))
+    follows_options = "--" in (*before, *beginning.split()) or (is_argument_of_script and _has_shell(before))
+    if texts[name].startswith("-") and begins_word and not follows_options:
+        problem = f"the value of {{{name}}} begins with a dash, so {before[0]} would take it for an option"
+        raise ValueError(f'{problem}; write ./ before a file name, or "--" before it in the runbook')
+
+
+def _may_shell_read(before: Sequence[str], placeholder: re.Match[str]) -> bool:
+    """Whether rule 2 applies to this place."""
+    beginning = placeholder.string[: placeholder.start()]
+    is_remote_path = ":" in beginning and any(PurePosixPath(word).name in COPYING_PROGRAMS for word in before)
+    if _has_shell_characters(placeholder.string) or is_remote_path or JOINING_PROGRAM_PATTERN.search(" ".join(before)):
+        return True
+    has_script_file = len(before) > 1 and _is_shell(before[0]) and not before[1].startswith(("-", "+"))
+    if has_script_file and PurePosixPath(before[0]).name.endswith("sh"):
+        return False
+    return _follows_script_option(before) or _follows_script_option([beginning]) or _is_among_shell_options(before)
+
+
+def _has_shell_characters(word: str) -> bool:
+    """Whether the runbook's own text in this word looks like a script."""
+    return SHELL_CHARACTER_PATTERN.search(WORD_PLACEHOLDER_PATTERN.sub("", word)) is not None
+
+
+def _follows_script_option(before: Sequence[str]) -> bool:
+    return bool(before) and SCRIPT_OPTION_PATTERN.fullmatch(before[-1]) is not None
+
+
+def _is_among_shell_options(before: Sequence[str]) -> bool:
+    """Whether a shell comes before this place, and nothing since then is certainly its script or its file."""
+    arguments = list(dropwhile(lambda word: not _is_shell(word), before))
+    for previous, word in pairwise(arguments):
+        is_file = "/" in word and not word.startswith("-") and not previous.endswith("file") and not _is_shell(word)
+        if is_file or _has_shell_characters(word):
+            return False
+    return bool(arguments)
+
+
+def _has_shell(words: Sequence[str]) -> bool:
+    return any(map(_is_shell, words))
+
+
+def _is_shell(word: str) -> bool:
+    return SHELL_PATTERN.fullmatch(PurePosixPath(word).name) is not None
 
 
 def _check_words(words: Sequence[str]) -> None:
@@ -93,7 +157,3 @@ def _check_words(words: Sequence[str]) -> None:
         raise ValueError("expected a program as the first word")
     if any("\0" in word or word.encode(errors="replace").decode() != word for word in words):
         raise ValueError("a word has a character that no command can get")
-    if any(hide_secrets(word) != word for word in words):
-        raise ValueError(
-            "it seems to have a secret, which the journal would store; let the program read it from a file"
-        )

@@ -6,14 +6,13 @@
 4. A command that has been started before is not started again, unless the operator has just chosen that.
 """
 
-import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 
 from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
-from console.base.values.text import clean, join_names
+from console.base.values.text import join_names
 from console.change.actions.nodes import run_command
 from console.change.journal import Record, RunState, find_run
 from console.change.operations.commands.proofs import CommandStarted
@@ -49,7 +48,7 @@ def convert_to_manual_task(task: StageTask, snapshot: Snapshot, progress: Runboo
     machines = (get_machine_name(snapshot.nodes, target) for target in task.list_action_targets(snapshot))
     place = CONSOLE_PLACE if stage.on == CONSOLE_PLACE else join_names(machines)
     user = f", as {stage.command_user}" if stage.command_user else ""
-    work = f"Run this on {place}{user}: {clean(shlex.join(task.argv), run_command.MAX_SHOWN_LENGTH)}"
+    work = f"Run this on {place}{user}: {run_command.describe_command(task.argv)}"
     if stage.reboot:
         work = f"Reboot {place}, and wait until it is up."
     text = f"This is left to you, because {reason}.\n{work}"

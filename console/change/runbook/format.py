@@ -1,5 +1,6 @@
 """A runbook: reads and validates its file, and resolves the values of its parameters."""
 
+import shlex
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 
@@ -19,6 +20,7 @@ from console.change.runbook.certificates import TLS_SELECTORS
 from console.change.runbook.command_lines import (
     fill_words,
 )
+from console.change.runbook.command_secrets import check_no_secret
 from console.change.runbook.conditions import (
     ALL_UPGRADED_CONDITION,
     CONDITIONS,
@@ -134,13 +136,30 @@ class Runbook:
         return Runbook(self.name, replace(self.table, stages=stages), self.path, self.text)
 
     def check_commands(self, values: Mapping[str, ParameterValue]) -> None:
-        """Raises RunbookError if these values do not fit a command or its rollback."""
+        """Raises RunbookError if a new run must not begin with these commands and rollbacks."""
+        for index, parameter in enumerate(self.table.parameters):
+            parameter.check_command(values)
+            if parameter.type == "command":  # the journal also gets the text of the runbook
+                self._check_no_secret(f"$.parameters[{index}].default", str(parameter.default or ""))
+        for path, words in self.fill_word_lists(values).items():
+            self._check_no_secret(path, shlex.join(words))
+
+    def fill_word_lists(self, values: Mapping[str, ParameterValue]) -> dict[str, tuple[str, ...]]:
+        """The words of each command and rollback that is a list, by path. Raises RunbookError for an unsafe value."""
+        filled = {}
         for path, stage in walk_stages("$", self.table.stages):
             for field, words in stage.list_word_lists():
                 try:
-                    fill_words(words, values)
+                    filled[f"{path}.{field}"] = fill_words(words, values)
                 except ValueError as error:
                     raise self.make_error(f"{path}.{field}", str(error)) from None
+        return filled
+
+    def _check_no_secret(self, path: str, command: str) -> None:
+        try:
+            check_no_secret(command)
+        except ValueError as error:
+            raise self.make_error(path, str(error)) from None
 
     @property
     def needs_tls(self) -> bool:

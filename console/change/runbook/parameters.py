@@ -8,7 +8,6 @@ import msgspec
 from console.base.values.bytesize import ByteSize, describe_ambiguous_size
 from console.base.values.duration import Duration
 from console.base.values.text import format_name_suggestion
-from console.change.runbook.command_lines import split_command
 from console.change.runbook.error import RunbookError
 from console.change.runbook.selectors import (
     ALL_NODES_KEYWORD,
@@ -17,6 +16,7 @@ from console.change.runbook.selectors import (
     SELECTOR_BY_PARAMETER_TYPE,
     split_names,
 )
+from console.change.runbook.typed_commands import check_typed_command
 from console.change.values.action import INPUT_HINT_BY_TYPE, ParameterValue
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
@@ -112,12 +112,21 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         if self.type == "size" and text != self.default and (problem := describe_ambiguous_size(text)):
             raise ParameterError(f"--param {self.name}", problem)
 
+    def check_command(self, values: Mapping[str, ParameterValue]) -> None:
+        """Raises ParameterError if it is a command, and its value must not run."""
+        text = str(values.get(self.name, ""))
+        is_left_out = self.name not in values or (self.default == "" and not text.strip())
+        if self.type != "command" or is_left_out:
+            return
+        try:
+            check_typed_command(text)
+        except ValueError as error:
+            raise ParameterError(f"--param {self.name}", str(error)) from None
+
     def parse(self, raw: ParameterValue) -> ParameterValue:
         """The value in the type of this parameter. Raises ValueError with what was expected."""
         if self.default == "" and not str(raw).strip():
             return ""
-        if self.type == "command":
-            split_command(str(raw))
         try:
             value = VALUE_PARSERS[self.type](raw)
         except ValueError, OverflowError:  # an infinite number

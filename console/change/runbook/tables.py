@@ -20,11 +20,11 @@ from console.change.actions.nodes import run_command
 from console.change.runbook.command_lines import (
     fill_words,
     format_value,
-    split_command,
 )
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.selectors import NO_NODES_KEYWORD
 from console.change.values.action import ParameterValue
+from console.ports.protocols.commands import SHELL_PROGRAM
 
 STAGE_KINDS = ("action", "command", "reboot", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one, apart from a substitute."""
@@ -134,8 +134,9 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         if self.reboot:
             return run_command.REBOOT_ARGV
         if isinstance(self.command, str):
-            return split_command(fill_placeholders(self.command, values))
-        return fill_words(self.command, values)
+            return SHELL_PROGRAM, fill_placeholders(self.command, values).strip()
+        # The parameters were tested when the run began or was taken over, by the rules of that version.
+        return fill_words(self.command, values, accepted=values.keys() - {TARGET_PARAMETER, NODES_PARAMETER})
 
     def list_word_lists(self) -> list[tuple[str, list[str]]]:
         """Its command and its rollback with the names of their fields, as far as they are lists of words."""

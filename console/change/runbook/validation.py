@@ -10,7 +10,7 @@ from console.change.actions.nodes import run_command
 from console.change.planning.registry import find_action
 from console.change.runbook.command_lines import (
     check_template,
-    list_word_parameters,
+    list_required_parameters,
 )
 from console.change.runbook.conditions import (
     CONDITIONS,
@@ -169,7 +169,7 @@ def _list_templates(stage: StageTable) -> Iterator[tuple[str, str]]:
     for name, value in stage.parameters.items():
         yield f"with.{name}", str(value)
     for field, words in stage.list_word_lists():
-        yield from ((field, f"{{{name}}}") for name in list_word_parameters(words))
+        yield from ((field, f"{{{name}}}") for name in list_required_parameters(words))
 
 
 def _check_command(stage: StageTable, path: str, names: set[str]) -> None:
@@ -186,7 +186,7 @@ def _check_command(stage: StageTable, path: str, names: set[str]) -> None:
         raise InvalidValueError(f"{path}.user", f'expected the name of a user, or "{OWN_USER}"')
     for field, words in stage.list_word_lists():
         try:
-            check_template(words, names)
+            check_template(words)
         except ValueError as error:
             raise InvalidValueError(f"{path}.{field}", str(error)) from None
 

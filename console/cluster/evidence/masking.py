@@ -77,6 +77,15 @@ def mask_log_text(text: str, secrets: Collection[str] = ()) -> str:
     return _shorten(LONG_WORD_PATTERN.sub(_mask_long_word, text), MAX_TEXT_LENGTH)
 
 
+def mask_command(text: str, secrets: Collection[str] = ()) -> str:
+    """A command with `***` where a log would have it for a secret. Its documents and queries are its work, and stay."""
+    for secret in _list_encoded_forms(tuple(secrets)):
+        text = text.replace(secret, SECRET_MASK)
+    text = mask_credentials(HEADER_PATTERN.sub(mask_after_groups, text))
+    rules = tuple(rule for rule in WORD_RULES if rule[1] is not QUERY_PATTERN)
+    return LONG_WORD_PATTERN.sub(_mask_long_word, _apply(rules, text))
+
+
 def mask_recorded_text(text: str) -> str:
     """A quote, or a sentence of the console with a quote, that an earlier version has masked with fewer rules."""
     return mask_credentials(remove_colours(_shorten(text, MAX_TEXT_LENGTH)))

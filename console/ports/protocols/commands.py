@@ -1,9 +1,18 @@
 """The commands of runbooks. Only the bundled plugin implements this protocol, which is no part of the plugin API."""
 
+from collections.abc import Sequence
 from typing import Protocol
 
 from console.base.values.immutable import Immutable
 from console.cluster.snapshot.commands import CommandHost, CommandState
+
+SHELL_PROGRAM = "watchkeeper-shell"
+"""The first word of a command whose second word is shell text. No host has this program: the plugin sends it."""
+
+
+def find_shell_text(argv: Sequence[str]) -> str | None:
+    """The text of a command that the operator has typed; None for a list of words."""
+    return argv[1] if len(argv) == 2 and argv[0] == SHELL_PROGRAM else None
 
 
 class Command(Immutable, kw_only=True):

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.change.actions.nodes.run_command import describe_command
 from console.cluster.snapshot.commands import CommandHost, CommandState
 from console.ports.plugins import Context
 from console.ports.protocols import Refused
@@ -66,7 +67,7 @@ class SimulatedHosts:
 
     @property
     def log(self) -> list[str]:
-        return [f"{c.node}: {'reboot' if 'reboot' in c.argv[-1] else shlex.join(c.argv)}" for c in self.started]
+        return [f"{c.node}: {'reboot' if 'reboot' in c.argv[-1] else describe_command(c.argv)}" for c in self.started]
 
     async def inspect_host(self, node: str) -> CommandHost:
 

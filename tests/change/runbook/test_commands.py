@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.base.system.tasks import run_together
 from console.change.journal import events
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
@@ -15,9 +16,13 @@ from console.change.runbook.progress import has_changed_something
 from console.change.values.plan import PlanError
 from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.fault_tolerance.impact import SafetyGrade
-from console.cluster.snapshot import Admin
+from console.cluster.prediction import replace_named
+from console.cluster.snapshot import Admin, Health
+from console.cluster.snapshot.bypass import Bypass
+from console.ports.protocols import Unclear
 from console.session import Session
 from plugins.memory import world
+from tests.change.action_cases import read_all
 from tests.change.runbook.commands import COMMAND_S, INSTALL, SimulatedHosts, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed, told
 from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console, take_over
@@ -179,7 +184,7 @@ async def test_a_command_without_a_record_is_started_only_by_a_retry(tmp_path: P
         assert (await ann.read_recovery_plan(change.run_id, roll_back=False)).blocking_checks
         operator = answer_in_turn("again")
         run, _ = await followed(await RunbookRun.resume(ann, operator, id))
-    assert "app1 has no record of its start" in operator.problems[0].problem
+    assert "was started, but its result is lost: app1 has no record of its start" in operator.problems[0].problem
     assert (run.progress.outcome, hosts.log) == ("done", INSTALLED)
 
 
@@ -267,7 +272,7 @@ async def test_after_a_takeover_a_person_must_read_a_shared_argument(tmp_path: P
         await run_until_command(ann, file="/etc/shadow")
     async with open_console(tmp_path, "bob") as bob:
         id = await take_over(bob, install_runbook(tmp_path, INSTALL))
-        script = TerminalOperator("a test", replace(SCRIPT, accepted_stages=("put back (app1)",)))
+        script = TerminalOperator("a test", SCRIPT)
         _, moments = await followed(await RunbookRun.resume(bob, script, id))
     assert "This command has the file from the run of another operator" in moments[-1].message
     assert len(hosts.started) == 1
@@ -284,3 +289,132 @@ async def test_a_takeover_never_runs_a_command_that_is_a_parameter(tmp_path: Pat
         await followed(await RunbookRun.resume(bob, operator, await take_over(bob, install_runbook(tmp_path, text))))
     assert hosts.log == ["app1: dnf upgrade -y"]
     assert "1/app2/2: This is left to you, because the command comes from the run of another" in operator.asked[2]
+
+
+ONE_SERVER = INSTALL.replace('each = "each app server"', 'each = "each app server"\nonly = "{only}"').replace(
+    "[[parameters]]", '[[parameters]]\nname = "only"\ntype = "app servers"\n[[parameters]]'
+)
+APP1 = {**VALUES, "only": "app1"}
+
+
+def set_state(server: str, admin: Admin) -> None:
+    for balancer in world(CLUSTER).balancers.values():
+        balancer.admin_states |= {entry: admin for entry in balancer.admin_states if server in entry}
+
+
+@pytest.mark.parametrize("moment", ["stage", "plan"], ids=["before its plan", "after its plan"])
+async def test_a_script_starts_no_command_on_a_server_that_has_clients_again(
+    tmp_path: Path, hosts: SimulatedHosts, moment: str
+) -> None:
+    text = ONE_COMMAND + 'on = "app1"'
+
+    def return_server(_: RunbookRun, event: RunbookEvent) -> None:
+        if event.kind == moment:
+            set_state("app1", Admin.READY)
+
+    set_state("app1", Admin.MAINT)
+    async with open_console(tmp_path, "ann") as ann:
+        run, moments = await followed(await begun(ann, TerminalOperator("a test", SCRIPT), text), return_server)
+        assert (run.progress.outcome, hosts.log) == ("stopped", [])
+        assert ("clients can reach app1" if moment == "stage" else "app1 is in service") in moments[-1].message
+        set_state("app1", Admin.MAINT)
+        run, _ = await followed(await RunbookRun.resume(ann, TerminalOperator("a test", SCRIPT), run.progress.id))
+    assert (run.progress.outcome, hosts.log) == ("done", ["app1: df"])
+
+
+@pytest.mark.parametrize("way", ["sticky clients", "open sessions", "a rule", "an unread load balancer"])
+async def test_a_command_is_not_safe_while_clients_may_reach_its_server(
+    tmp_path: Path, hosts: SimulatedHosts, way: str
+) -> None:
+    runbook = Runbook.decode("t", ONE_COMMAND + 'on = "app1"', Path("t.toml"))
+    set_state("app1", Admin.MAINT)
+    async with open_console(tmp_path, "ann") as ann:
+        [before] = await ann.read_and_dry_run(runbook, {})
+        lb1 = world(CLUSTER).balancers["lb1"]
+        if way == "sticky clients":
+            set_state("app1", Admin.DRAIN)
+        elif way == "open sessions":
+            world(CLUSTER).set_sessions("app1", 2)
+        elif way == "a rule":
+            lb1.pool_member_overrides["app", "app1"] = {"bypasses": (Bypass(route="`force-persist`", fix="delete it"),)}
+        await read_all(ann)
+        snapshot = ann.snapshot
+        if way == "an unread load balancer":
+            snapshot = replace(snapshot, balancers=replace_named(snapshot.balancers, "lb1", health=Health.UNKNOWN))
+        after = ann.plan_on_snapshot(snapshot, before.plan.action, "app1", before.plan.parameters)
+    assert (before.plan.impact.grade, after.impact.grade) == (SafetyGrade.SAFE, SafetyGrade.DEGRADED)
+    assert after.impact.is_worse_than(replace(after.impact, exposed_nodes=("db1",)))
+
+
+async def test_the_dry_run_expects_the_sessions_to_end_before_the_command(
+    tmp_path: Path, hosts: SimulatedHosts
+) -> None:
+    world(CLUSTER).set_sessions("app1", 2)
+    async with open_console(tmp_path, "ann") as ann:
+        stages = await ann.read_and_dry_run(Runbook.decode("t", ONE_SERVER, Path("t.toml")), APP1)
+    assert stages[1].plan.impact.grade is SafetyGrade.SAFE
+
+
+async def test_of_two_resumes_at_the_same_moment_one_is_refused(tmp_path: Path, hosts: SimulatedHosts) -> None:
+    async def resume(session: Session) -> str:
+        try:
+            return (await followed(await RunbookRun.resume(session, Says(), run.progress.id)))[0].progress.outcome
+        except PlanError as refusal:
+            return str(refusal)
+
+    async with open_console(tmp_path, "ann") as first, open_console(tmp_path, "ann") as second:
+        run, _ = await followed(await begun(first, Says(lambda task: False), ONE_COMMAND + 'on = "app1"'))
+        outcome, refusal = await run_together(resume(first), resume(second))
+    assert (outcome, hosts.log) == ("done", ["app1: df"])
+    assert "another console is resuming" in refusal
+
+
+async def test_a_command_that_never_arrived_is_not_called_started(
+    tmp_path: Path, hosts: SimulatedHosts, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def lose(_: object) -> None:
+        raise Unclear("app1 has not confirmed the start")
+
+    script = TerminalOperator("a test", SCRIPT)
+    set_state("app1", Admin.MAINT)
+    async with open_console(tmp_path, "ann") as ann:
+        with monkeypatch.context() as lost:
+            lost.setattr(hosts, "start", lose)
+            run, _ = await followed(await begun(ann, script, ONE_COMMAND + 'on = "app1"'))
+        if ann.list_unfinished_runs():
+            _, moments = await followed(await RunbookRun.resume(ann, script, run.progress.id))
+            assert "probably not started" in moments[-1].message
+        run, moments = await followed(await RunbookRun.resume(ann, script, run.progress.id))
+    assert (run.progress.outcome, hosts.log) == ("done", ["app1: df"]), moments[-1].message
+
+
+async def test_a_folder_stays_until_colleagues_can_read_its_result(
+    tmp_path: Path, hosts: SimulatedHosts, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def fail(*_: object) -> None:
+        raise Unclear("no Primary")
+
+    async with open_console(tmp_path, "ann") as ann:
+        with monkeypatch.context() as outage:
+            hosts.work = lambda command: outage.setattr(ann.team, "write", fail) or 1
+            run, _ = await followed(await begun(ann, Says(), ONE_COMMAND + 'on = "app1"'))
+            assert hosts.removed_ids == set()
+        await ann.sharing.sync()
+        await followed(await RunbookRun.resume(ann, Says(lambda task: False), run.progress.id))
+    assert hosts.removed_ids == {hosts.started[0].id}
+
+
+@pytest.mark.parametrize(("is_held_by_colleague", "outcome"), [(False, "done"), (True, "stopped")])
+async def test_after_a_takeover_a_script_ends_only_the_hold_of_its_run(
+    tmp_path: Path, hosts: SimulatedHosts, is_held_by_colleague: bool, outcome: str
+) -> None:
+    async with open_console(tmp_path, "ann") as ann:
+        await followed(await begun(ann, Says(lambda task: task.stage.action != "ready"), ONE_SERVER, APP1))
+    if is_held_by_colleague:
+        async with open_console(tmp_path, "carl") as carl:
+            await carl.lease_store.hold(replace(carl.snapshot.find_hold("app1"), owner="carl@bastion"))
+    async with open_console(tmp_path, "bob") as bob:
+        id = await take_over(bob, install_runbook(tmp_path, ONE_SERVER))
+        run, moments = await followed(await RunbookRun.resume(bob, TerminalOperator("a test", SCRIPT), id))
+    assert run.progress.outcome == outcome, moments[-1].message
+    assert ("by carl" in moments[-1].message) is is_held_by_colleague

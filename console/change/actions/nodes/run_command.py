@@ -9,7 +9,7 @@
 
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
 from msgspec.structs import replace
@@ -28,7 +28,7 @@ from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.commands import CommandHost
 from console.cluster.snapshot.machines import find_machine, get_machine_name
 from console.cluster.snapshot.questions import CommandHostQuestion
-from console.ports.protocols.commands import Command
+from console.ports.protocols.commands import Command, find_shell_text
 
 NAME = "run-command"
 ID_PARAMETER = "id"
@@ -42,6 +42,8 @@ RESULT_MARGIN_S = 120.0
 """After the time limit, for a host that must first be reached again."""
 MAX_TIMEOUT_S = 7 * 86400.0
 MAX_SHOWN_LENGTH = 4000
+LINE_BREAK_SIGN = " ↵ "
+PLAIN_TEXT_PATTERN = re.compile(r"[\w./-]+(?: [\w@%+=:,./ -]*)?")
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -65,7 +67,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     readings = () if only_reads else _check_readings(snapshot, target)
     machine = get_machine_name(snapshot.nodes, target)
     return Plan(
-        title=f"Reboot {place}" if is_reboot else f"Run {clean(PurePosixPath(command.argv[0]).name)} on {place}",
+        title=f"Reboot {place}" if is_reboot else f"Run {_name_program(command.argv)} on {place}",
         checks=(access.mark_if_unanswered(inspection.problem), *readings),
         steps=_make_steps(command, place, str(parameters["rollback"]), host.boot_id if is_reboot else ""),
         risks=() if only_reads else tuple(_list_risks(snapshot, target)),
@@ -85,8 +87,28 @@ def find_refusal(host: CommandHost, user: str) -> str:
 
 def describe_work(command: Command) -> str:
     """`as root, for at most 1 h: dnf upgrade -y`."""
-    line = clean(shlex.join(command.argv), MAX_SHOWN_LENGTH)
+    line = describe_command(command.argv)
     return f"as {command.user or 'you'}, for at most {format_rounded_duration(command.timeout_s)}: {line}"
+
+
+def describe_command(argv: Sequence[str]) -> str:
+    """The command in one line, as the operator would type it, with a sign for each line break."""
+    text = find_shell_text(argv) or shlex.join(argv)
+    return clean(text.replace("\n", LINE_BREAK_SIGN), MAX_SHOWN_LENGTH)
+
+
+def _name_program(argv: Sequence[str]) -> str:
+    """The name of its program for a title; `a command` for a text that may have several."""
+    words = _list_plain_words(argv)
+    return clean(PurePosixPath(words[0]).name) if words else "a command"
+
+
+def _list_plain_words(argv: Sequence[str]) -> tuple[str, ...]:
+    """Its words; none for a text that only a shell can split."""
+    text = find_shell_text(argv)
+    if text is None:
+        return tuple(argv)
+    return tuple(text.split()) if PLAIN_TEXT_PATTERN.fullmatch(text) else ()
 
 
 def _make_command(node: str, parameters: Mapping[str, ParameterValue], host: CommandHost) -> Command:
@@ -106,7 +128,9 @@ def _make_command(node: str, parameters: Mapping[str, ParameterValue], host: Com
     )
     if not host.is_lab:
         return command
-    return replace(command, user="", argv=argv if argv[0] == LAB_PROGRAM else (LAB_PROGRAM, "not run:", *argv))
+    words = _list_plain_words(argv) or argv[1:]
+    is_echo = _list_plain_words(argv)[:1] == (LAB_PROGRAM,)
+    return replace(command, user="", argv=words if is_echo else (LAB_PROGRAM, "not run:", *words))
 
 
 def _make_steps(command: Command, place: str, rollback: str, boot_id: str) -> tuple[Step, ...]:

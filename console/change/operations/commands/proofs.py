@@ -2,6 +2,7 @@
 
 import re
 import time
+from itertools import groupby
 from math import inf
 
 from msgspec.structs import replace
@@ -10,7 +11,7 @@ from console.base.secrets import hide_secrets, list_secret_values
 from console.base.values.duration import format_rounded_duration
 from console.base.values.immutable import Immutable
 from console.base.values.reason import classify
-from console.base.values.text import clean
+from console.base.values.text import clean, shorten_middle
 from console.change.values.proof import Proof, ProofMonitor, ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.commands import CommandState
@@ -18,7 +19,7 @@ from console.cluster.snapshot.questions import CommandStateQuestion
 from console.ports.protocols import Refused
 from console.ports.protocols.commands import Command
 from console.watch.instances.plugin_instances import PluginInstances
-lazy from console.cluster.evidence.masking import mask_log_text
+lazy from console.cluster.evidence.masking import MAX_TEXT_LENGTH, mask_log_text
 
 READ_INTERVAL_S = 0.5
 MAX_BOOT_WAIT_S = 120.0
@@ -26,7 +27,11 @@ MAX_BOOT_WAIT_S = 120.0
 MAX_OUTPUT_LINES = 20
 MAX_LINE_LENGTH = 200
 FIRST_SIGNAL_CODE = 128
-HINT_BY_EXIT_CODE = {126: "its program cannot be executed", 127: "its program was not found"}
+HINT_BY_EXIT_CODE = {
+    126: "its program cannot be executed",
+    127: "its program was not found",
+    141: "a program in a pipeline has stopped reading before the end, as `head` does",
+}
 PROMPT_PATTERN = re.compile(r"(?i)(\[y/n\].*|[?:]) *\Z")
 """The end of an output that asks something, such as `Do you want to continue? [Y/n] Abort.`"""
 PROMPT_HINT = "It seems to ask a question, but has no terminal and no input: give it an option such as `-y`"
@@ -152,5 +157,15 @@ class _OutputFollower:
 def _mask_output(text: str) -> str:
     """The last lines, safe to show and to store. Of a progress bar, only the newest state is left."""
     lines = (line.rstrip().rpartition("\r")[2] for line in text.split("\n"))
-    masked = mask_log_text("\n".join(filter(None, lines)), list_secret_values())
-    return "\n".join(clean(line, MAX_LINE_LENGTH) for line in masked.splitlines()[-MAX_OUTPUT_LINES:])
+    parts = _group_lines([line for line in lines if line])
+    masked = "\n".join(mask_log_text(part, list_secret_values()) for part in parts)
+    shortened = (shorten_middle(line, MAX_LINE_LENGTH) for line in masked.splitlines()[-MAX_OUTPUT_LINES:])
+    return "\n".join(clean(line, MAX_LINE_LENGTH) for line in shortened)
+
+
+def _group_lines(lines: list[str]) -> list[str]:
+    """The texts to mask. A secret can span lines, but the masking drops the end of a text that is too long."""
+    if len(whole := "\n".join(lines)) <= MAX_TEXT_LENGTH:
+        return [whole]
+    groups = groupby(lines, key=lambda line: line if len(line) > MAX_TEXT_LENGTH // 4 else "")
+    return ["\n".join(group) for _, group in groups]

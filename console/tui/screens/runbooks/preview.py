@@ -277,6 +277,8 @@ class RunbookPreviewScreen(Form[None]):
         session = self._feed.session
         try:
             parameter.check_typed_value(self._values)
+            if self._resumed is None:  # its command was tested when the run began
+                parameter.check_command(self._values)
             value = parameter.complete_node_names(parameter.resolve_value(self._values), session.file.layout)
             parameter.check_node_name(value, session.snapshot)
         except ParameterError as error:

@@ -58,7 +58,7 @@ def read_installation(site: SmallSite, machine: str) -> list[str]:
     return site.run(machine, "cat /var/log/sample 2>/dev/null || true; dpkg-query -Wf '${Version}' sample").split()
 
 
-def count_commands(site: SmallSite, machine: str) -> int:
+def count_folders(site: SmallSite, machine: str) -> int:
     return int(site.run(machine, "find /var/tmp -maxdepth 1 -name 'watchkeeper-command-*' | wc -l"))
 
 
@@ -132,7 +132,7 @@ def test_the_update_outlives_its_connection_and_its_console(site: SmallSite) -> 
     journal = asyncio.run(site.alice.succeed("journal", "export")).stdout
     run_id = re.findall(r'"runbook_run": ?"(\w{8})"', journal)[-1]
     site.type_line(f"watchkeeper runbook resume {run_id}", {"Type yes": "yes", f"Type {cluster}": cluster})
-    assert [count_commands(site, machine) for machine in SERVING] == [0, 1, 1]
+    assert [count_folders(site, machine) for machine in SERVING] == [0, 0, 0]
     assert [read_installation(site, machine) for machine in SERVING] == [["1"], INSTALLED_ONCE, INSTALLED_ONCE]
     site.wait_until_healthy()
 
@@ -157,8 +157,9 @@ def test_a_bad_command_ends_with_a_clear_message_on_the_first_machine(site: Smal
         assert problem in output
         report = asyncio.run(site.alice.succeed("runbook", "report", RUN_PATTERN.findall(output)[-1])).stdout
         assert SECRET not in output + report
-    assert [count_commands(site, machine) for machine in SERVING] == [len(cases), 0, 0]
-    assert int(site.run("pw1", "du -cm /var/tmp/watchkeeper-command-* | tail -1").split()[0]) <= 4
+    journal = asyncio.run(site.alice.succeed("journal", "export")).stdout
+    assert set(re.findall(r"started on (pw\d)", journal)) == {"pw1"}
+    assert [count_folders(site, machine) for machine in SERVING] == [0, 0, 0]
 
     text = """-a b 'c' "d"; touch /root/other $(touch /root/other)"""
     run_command(site, ["sh", "-c", 'printf %s "$1" >/root/value', "sh", "{text}"], text=text)
