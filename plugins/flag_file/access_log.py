@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from console.internal_api import COUNTED_PROBE_AGENT, SERIES_PROBE_AGENT, LoggedRequests
 from plugins._logs.clients.access_log import AccessLog
-from plugins._logs.sites.sharing import Sharing
+from plugins._logs.sites.sharing import UNKNOWN_SITE_MARK, Sharing
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import reject_malformed
 from plugins._shared.host.scripts import load_script
@@ -39,7 +39,7 @@ class LogCounter:
             sharing = await self._log.read_sharing()
             self._sent_s.append(time.monotonic())
             await self._send_mark(f"{self._mark}{len(self._sent_s)}")
-            numbers = await self._count(sharing)
+            *numbers, unknown_site_count = await self._count(sharing)
         except ReadError as problem:
             return LoggedRequests(problem=str(problem))
         quiet_mark, last_mark, requests, failed_checks, passed_checks, self.earlier_check_count, series, http2 = numbers
@@ -53,18 +53,19 @@ class LogCounter:
             passed_check_count=passed_checks,
             series_count=series,
             has_http2=bool(http2),
-            sharing_problem=sharing.problem,
+            sharing_problem=sharing.unknown_site_problem if unknown_site_count else sharing.problem,
         )
 
     async def _count(self, sharing: Sharing) -> list[int]:
         """The numbers that count_requests.sh prints. Raises ReadError."""
         log = self._log
         script = f"{sharing.add_filter(shlex.join(self._reading_command), log.check_path)} | {COUNT_SCRIPT}"
-        arguments = (self._mark, log.check_path, COUNTED_PROBE_AGENT, SERIES_PROBE_AGENT, *log.ignored_texts)
+        agents = (COUNTED_PROBE_AGENT, SERIES_PROBE_AGENT)
+        arguments = (self._mark, log.check_path, *agents, UNKNOWN_SITE_MARK, *log.ignored_texts)
         calls_sudo = self._reading_command[0] == "sudo"
         result = await log.commands.run(("sh", "-c", script, "sh", *arguments), calls_sudo=calls_sudo)
         with reject_malformed(f"cannot read {log.path}"):
             numbers = [int(word) for word in result.stdout.split()]
-            if result.status or len(numbers) != 8 or (result.stderr and not any(numbers)):
+            if result.status or len(numbers) != 9 or (result.stderr and not any(numbers)):
                 raise ValueError(result.stderr.strip() or "unexpected output")
             return numbers

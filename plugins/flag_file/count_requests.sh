@@ -1,12 +1,14 @@
 # Counts the lines of the access log on standard input; none of them leaves the host, because they may have secrets.
 # The console writes numbered marks into the log, so no time has to be parsed. Lines before the first mark do not count.
-# Arguments: the beginning of a mark, the checked path, the user agents of a probe and of a series, the texts to ignore.
+# Arguments: the beginning of a mark, the checked path, the user agents of a probe and of a series, the mark of a line
+# whose site is unknown, and the texts to ignore.
 # Prints: the first mark after the last request, the last mark, requests, failed checks, passed checks, earlier checks,
-# requests of a series, and whether any line has HTTP/2.
+# requests of a series, whether any line has HTTP/2, and the requests whose site is unknown.
 awk '
 BEGIN {
     mark = ARGV[1]; path = ARGV[2]; probe = "\"" ARGV[3] "\""; series = "\"" ARGV[4] "\""
-    for (i = 5; i < ARGC; i++) ignored[i] = ARGV[i]
+    unknown_site = ARGV[5]
+    for (i = 6; i < ARGC; i++) ignored[i] = ARGV[i]
     ARGC = 1
 }
 function is_ignored(    i) {
@@ -29,6 +31,8 @@ is_check() && !index($0, probe) {
     if (!last) earlier++; else if ($0 ~ /[ ":]503[ ",}]/) failed++; else passed++
     next
 }
-last { requests++; quiet = 0 }
-END { print quiet + 0, last + 0, requests + 0, failed + 0, passed + 0, earlier + 0, in_series + 0, has_http2 + 0 }
+last { requests++; quiet = 0; if (index($0, unknown_site)) doubtful++ }
+END {
+    printf "%d %d %d %d %d %d %d %d %d\n", quiet, last, requests, failed, passed, earlier, in_series, has_http2, doubtful
+}
 ' "$@"

@@ -48,6 +48,11 @@ class AccessLog:
             self._sharing_read_s = time.monotonic()
         return self._sharing
 
+    @property
+    def unknown_site_problem(self) -> str:
+        """Why clients are not measured if the site of a line is unknown."""
+        return self._sharing.unknown_site_problem
+
     async def find_reading_command(self) -> Sequence[str]:
         """The command that `logs` uses, so that the same rule for sudo allows it. Raises ReadError."""
         if not self.path:

@@ -1,10 +1,11 @@
 # Counts the answers in an access log in the combined format, after a first line that it passes on. Only numbers leave.
-# Arguments: the user agent or referrer of a probe, the path of the health check, then the texts to ignore.
+# Arguments: the user agent or referrer of a probe, the path of the health check, the mark of a line whose site is
+# unknown, then the texts to ignore.
 # Then prints the fields of `NewLines`, and on a third line the seconds in which clients were answered.
 awk '
 BEGIN {
-    now = ARGV[1]; probe = "\"" ARGV[2]; check = ARGV[3]
-    for (i = 4; i < ARGC; i++) ignored[i] = ARGV[i]
+    now = ARGV[1]; probe = "\"" ARGV[2]; check = ARGV[3]; unknown_site = ARGV[4]
+    for (i = 5; i < ARGC; i++) ignored[i] = ARGV[i]
     ignored[0] = "(internal dummy connection)"
     ARGC = 1; FS = "\""
 }
@@ -20,10 +21,13 @@ function parse_time(text,    month, year, days, zone) {
 function is_client(    i, request) {
     for (i in ignored) if (index($0, ignored[i])) return 0
     if (split($2, request, /[ ?]/) < 2) return 0 # a connection without a request
-    return request[2] != check && $0 !~ /"watchkeeper(-[-a-z0-9]*)?"/
+    sub(/^([a-z]+:\/\/)?[^\/]*/, "", request[2]) # a format may have the whole URL
+    return (check == "" || request[2] != check) && $0 !~ /"watchkeeper(-[-a-z0-9]*)?"/
 }
 NR == 1 { print; next }
 index($0, "\\") { gsub(/\\./, "_") }
+# Only a refused connection has no request.
+$2 !~ / / && $3 !~ /^ 4(00|08|14|99)/ { unknown++; next }
 NF < 7 || $3 !~ /^ [1-5][0-9][0-9] / || !match($1, /\[[0-3][0-9]\/...\/[0-9:]+ [-+][0-9][0-9][0-9][0-9]\]/) {
     unknown++
     next
@@ -37,12 +41,13 @@ NF < 7 || $3 !~ /^ [1-5][0-9][0-9] / || !match($1, /\[[0-3][0-9]\/...\/[0-9:]+ [
     if (!is_counted && $3 ~ /^ 5/ && check != "" && index($2, " " check) && $0 !~ /"watchkeeper/) failed_check = time
     if (time > reached && (is_counted || index($0, probe))) reached = time
 }
+is_counted && index($0, unknown_site) { if (time > doubtful) doubtful = time; next }
 is_counted {
     client_times[sprintf("%.0f", time)] = 1
     if ($3 ~ /^ 499/) abandoned++; else classes[substr($3, 2, 1)]++
 }
 END {
-    printf "%.0f %d %d %.0f %.0f %.0f %.0f ", now, known, unknown, first, newest, reached, failed_check
+    printf "%.0f %d %d %.0f %.0f %.0f %.0f %.0f ", now, known, unknown, first, newest, reached, failed_check, doubtful
     print classes[1] + classes[2], classes[3] + 0, classes[4] + 0, classes[5] + 0, abandoned + 0
     for (each in client_times) if (now - each < 120) printf "%s ", each
     print ""

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from console import api
 from console.internal_api import COUNTED_PROBE_AGENT
+from plugins._logs.sites.sharing import UNKNOWN_SITE_MARK
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import reject_malformed
 from plugins._shared.host.scripts import load_script
@@ -31,6 +32,8 @@ class NewLines(NamedTuple):
     """Of the newest request of a client or a probe; both come through the load balancer."""
     failed_check_time: int
     """Of the newest health check of the load balancer that has failed."""
+    unknown_site_time: int
+    """Of the newest request that may be one of the application, or of another site."""
     served: int
     """This count and the following ones are those of clients."""
     redirected: int
@@ -83,8 +86,9 @@ class NewLineReader:
         reader = shlex.join(("read_by_size", log.path, str(MAX_BYTES_PER_READ), self._position))
         if self.uses_sudo:
             reader = f"{shlex.join(self._reading_command)} | skip_by_time {shlex.quote(self._position)}"
-        script = f"export LC_ALL=C\n{READ_FUNCTIONS}{sharing.add_filter(reader, log.check_path)} | {COUNT_SCRIPT}"
-        argv = ("sh", "-c", script, "sh", COUNTED_PROBE_AGENT, log.check_path, *log.ignored_texts)
+        marked = sharing.add_filter(reader, log.check_path, header_line_count=1)
+        script = f"export LC_ALL=C\n{READ_FUNCTIONS}{marked} | {COUNT_SCRIPT}"
+        argv = ("sh", "-c", script, "sh", COUNTED_PROBE_AGENT, log.check_path, UNKNOWN_SITE_MARK, *log.ignored_texts)
         result = await log.commands.run(argv, calls_sudo=self.uses_sudo)
         with reject_malformed(f"cannot read {log.path}"):
             output = result.stdout.splitlines()

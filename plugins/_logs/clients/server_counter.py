@@ -6,6 +6,8 @@ Invariant: a log counts only while it shows the present. Otherwise the server is
 2. The newest line must be recent. Health checks never stop, so a silent log is buffered, rotated away, or a wrong one.
 3. Lines that were there at the first read, or that end such a silence, are old, and are not added.
 4. Late lines still show whether clients came at their time.
+5. A line that may be that of a client is never left out. If its site is unknown, or if lines in another format could
+   be most of the clients, the server is not measured for a while.
 
 Example: nginx writes its buffer once a minute. Each time, the lines end a silence, so none of them is ever counted.
 """
@@ -24,6 +26,7 @@ MAX_SILENCE_S = 12.0
 MAX_READ_PAUSE_S = 30.0
 MAX_RETRY_PAUSE_S = 60.0
 CLIENT_MEMORY_S = 120.0
+DOUBT_DURATION_S = 60.0
 UNREAD_PROBLEM = "the access log has not been read yet"
 
 
@@ -53,6 +56,8 @@ class ServerCounter:
         self._is_current = False
         self._client_times: set[int] = set()
         self._clock_offset_s = 0.0
+        self._doubt = ""
+        self._doubt_until_s = -math.inf
 
     @property
     def problem(self) -> str:
@@ -80,6 +85,7 @@ class ServerCounter:
         self._retry_pause_s = 1.0
         now_s = time.monotonic()
         self._note_times(lines, now_s)
+        self._note_doubts(lines, now_s)
         self._add(lines, now_s)
         self._read_s = now_s
 
@@ -97,6 +103,15 @@ class ServerCounter:
             since_time = max(lines.reached_time, lines.first_time if lines.has_gap else 0)
             self.unreached_since_s = max(self.unreached_since_s, since_time + offset_s)
 
+    def _note_doubts(self, lines: NewLines, now_s: float) -> None:
+        """Rule 5. After a gap, lines in another format may be old, or cut off."""
+        if lines.unknown_site_time:
+            self._doubt = self.log.unknown_site_problem
+            self._doubt_until_s = lines.unknown_site_time + self._clock_offset_s + DOUBT_DURATION_S
+        if not lines.has_gap and lines.known_count >= lines.unknown_count > lines.traffic.answered:
+            self._doubt = f"some lines of {self.log.path} are not in the combined format"
+            self._doubt_until_s = now_s + DOUBT_DURATION_S
+
     def _add(self, lines: NewLines, now_s: float) -> None:
         """Apply the rules of this module."""
         is_first_read = now_s - self._read_s > MAX_READ_PAUSE_S
@@ -105,6 +120,9 @@ class ServerCounter:
         self._is_current = has_known_format and now_s - self.complete_until_s <= MAX_SILENCE_S
         if not has_known_format:
             self._problem = f"{self.log.path} is not in the combined format"
+            self.is_late = False
+        elif now_s < self._doubt_until_s:
+            self._problem = self._doubt
             self.is_late = False
         elif not self._is_current:
             if self.complete_until_s > -math.inf or is_first_read:  # otherwise the format remains the reason

@@ -9,15 +9,18 @@ from posixpath import basename, normpath
 from console import api
 from plugins._shared.web_servers.apache_lines import expand_includes
 
-from .virtual_host import FLAG_MARK, PLACEHOLDER_NAMES, VirtualHost, find_name_position, suggest_own_log
+from .virtual_host import FLAG_MARK, PLACEHOLDER_NAMES, LogVariables, VirtualHost, find_name_position, suggest_own_log
 
 PASSING_DIRECTIVES = ("proxypass", "proxypassmatch", "wsgiscriptalias", "jkmount")
 SETTINGS = ("include", "servername", "serveralias", "customlog", "globallog", "logformat", "documentroot", "redirect")
 LINE_PATTERN = rf"^\s*(</?virtualhost|rewriterule|rewritecond.*{FLAG_MARK}|{'|'.join(SETTINGS + PASSING_DIRECTIVES)})"
 """For grep. Other lines may have secrets, and stay on the host."""
 WELCOME_PAGE_FOLDER = "/var/www/html"
-NAME_PATTERN = r"%[vV]|(?i:%\{host\}i)"
-TIME_PATTERN = r"%t"
+LOG_VARIABLES = LogVariables(
+    any=r"%[<>!,0-9]*(?:\{[^}]*\})?[<>]?(?:\^[a-z])?[a-zA-Z%]",
+    site_name=r"%[vV]|(?i:%\{host\}i)",
+    single_word=r"%>?[aAhmpsDT]|%\{REQUEST_SCHEME\}[ex]",
+)
 PROXY_FLAG_PATTERN = re.compile(r"[\[,](P|proxy)[,\]]", re.IGNORECASE)
 Section = defaultdict[str, list[list[str]]]
 """The arguments of each line, by its directive."""
@@ -39,7 +42,8 @@ def list_apache_hosts(texts: Mapping[str, str], root: str, log_path: str) -> Ite
                 application=_identify_application(section),
                 is_default=is_default,
                 has_flag_lines=bool(section["rewritecond"]),
-                name_position=find_name_position(formats.get(log[1], log[1]), NAME_PATTERN, TIME_PATTERN),
+                name_position=find_name_position(formats.get(log[1], log[1]), LOG_VARIABLES),
+                is_chosen_by_order=True,
                 log_fix=f"`CustomLog {suggest_own_log(log_path)} combined` to the application's <VirtualHost>",
             )
 

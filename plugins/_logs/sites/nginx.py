@@ -5,15 +5,18 @@ from posixpath import normpath
 
 from plugins._shared.web_servers.nginx_blocks import Block, list_blocks, list_passes
 
-from .virtual_host import FLAG_MARK, PLACEHOLDER_NAMES, VirtualHost, find_name_position, suggest_own_log
+from .virtual_host import FLAG_MARK, PLACEHOLDER_NAMES, LogVariables, VirtualHost, find_name_position, suggest_own_log
 
 LINE_PATTERN = r"^\s*[^#[:space:]]"
 """For grep. A directive can have several lines, so all but the comments are needed."""
 DEFAULT_LOG = "/var/log/nginx/access.log"
 WELCOME_PAGE_FOLDER = "/usr/share/nginx/html"
 """On RHEL, the package of PHP-FPM adds a `fastcgi_pass` to the default server with this page."""
-NAME_PATTERN = r"\$\{?(host|http_host|server_name)\b"
-TIME_PATTERN = r"\$\{?time_local\b"
+LOG_VARIABLES = LogVariables(
+    any=r"\$\{\w+\}|\$\w+",
+    site_name=r"\$\{?(host|http_host|server_name)\}?",
+    single_word=r"\$\{?(scheme|status|request_method|request_time|time_iso8601|(remote|server)_(addr|port))\}?",
+)
 
 
 def list_nginx_hosts(texts: Mapping[str, str], log_path: str) -> Iterator[VirtualHost]:
@@ -32,7 +35,7 @@ def list_nginx_hosts(texts: Mapping[str, str], log_path: str) -> Iterator[Virtua
                 application=_identify_application(own_blocks, names, has_flag_lines=has_flag_lines),
                 is_default=any(server is each for each in defaults),
                 has_flag_lines=has_flag_lines,
-                name_position=find_name_position(_find_format(server, log), NAME_PATTERN, TIME_PATTERN),
+                name_position=find_name_position(_find_format(server, log), LOG_VARIABLES),
                 log_fix=f"`access_log {suggest_own_log(log_path)};` to the application's `server` block",
             )
 

@@ -5,6 +5,8 @@
 2. Of several sites, the application has a name that a probe asks for. Otherwise it is the one with the lines for the
    flag, or the only one that `ignore` does not name.
 3. If the lines name their site, only those of the application count. Otherwise clients are not measured.
+4. A line is that of another site only if it fits the format, and cannot have a name of the application. If its site is
+   unknown, it is never left out: clients are not measured, and the proof of a drain counts it as a request.
 
 Example: Debian's nginx has its default server, a redirect on port 80, and the application, all in access.log. That is
 one site. With a blog beside them, it is two, and the combined format cannot tell them apart.
@@ -22,6 +24,7 @@ from .virtual_host import NamePosition, VirtualHost
 
 MARK_SCRIPT = load_script(__file__, "mark_other_sites.sh")
 OTHER_SITE_MARK = "(watchkeeper: another site)"
+UNKNOWN_SITE_MARK = "(watchkeeper: unknown site)"
 NAME_PATTERN = re.compile(r"[-\w.*?]+", re.ASCII)
 Site = list[VirtualHost]
 
@@ -33,13 +36,16 @@ class Sharing(api.Immutable, kw_only=True):
     """Why the lines of the application cannot be told from those of other sites, with the fix."""
     name_position: NamePosition | None = None
     name_rules: tuple[str, ...] = ()
-    """As mark_other_sites.sh takes them."""
+    """The sign for unlisted names, and the rules, as mark_other_sites.sh takes them."""
+    unknown_site_problem: str = ""
+    """What applies if a line gets UNKNOWN_SITE_MARK, with the fix."""
 
-    def add_filter(self, command: str, check_path: str) -> str:
-        """The shell command that prints the log, with OTHER_SITE_MARK in the lines of other sites."""
+    def add_filter(self, command: str, check_path: str, header_line_count: int = 0) -> str:
+        """The shell command that prints the log, with a mark in each line that may not be one of the application."""
         if self.name_position is None:
             return command
-        arguments = (OTHER_SITE_MARK, check_path, *map(str, self.name_position), *self.name_rules)
+        numbers_and_patterns = map(str, (header_line_count, *self.name_position))
+        arguments = (OTHER_SITE_MARK, UNKNOWN_SITE_MARK, check_path, *numbers_and_patterns, *self.name_rules)
         return f"{command} | {shlex.join(('sh', '-c', MARK_SCRIPT, 'sh', *arguments))}"
 
 
@@ -67,8 +73,11 @@ def judge_sharing(
     takes_rest = _takes_unlisted_names(own) and not _takes_unlisted_names(others)
     if not takes_rest and not any(NAME_PATTERN.fullmatch(name) for host in own for name in host.real_names):
         return Sharing(problem=f"{shared}, and the application has no name of its own there; {fix}")
-    rules = (*_make_name_rules(own, others), "+.*" if takes_rest else "-.*")
-    return Sharing(name_position=positions.pop(), name_rules=rules)
+    return Sharing(
+        name_position=positions.pop(),
+        name_rules=(_find_unlisted_sign(own, others), *_make_name_rules(hosts, own, others)),
+        unknown_site_problem=f"{shared}, and the site of some lines is unknown; {fix}",
+    )
 
 
 def _group_into_sites(hosts: Sequence[VirtualHost]) -> list[Site]:
@@ -104,8 +113,34 @@ def _takes_unlisted_names(hosts: Sequence[VirtualHost]) -> bool:
     return any(host.takes_unlisted_names for host in hosts)
 
 
-def _make_name_rules(own: Site, others: Site) -> Iterator[str]:
-    """Exact names first, and then the longest wildcards."""
-    signs = dict.fromkeys(_list_names(others), "-") | dict.fromkeys(_list_names(own), "+")
-    for name in sorted(filter(NAME_PATTERN.fullmatch, signs), key=lambda name: ("*" in name, -len(name), name)):
-        yield signs[name] + name.replace(".", "[.]").replace("*", ".*").replace("?", ".")
+def _find_unlisted_sign(own: Site, others: Site) -> str:
+    """Whose a request for any other name is. Each address has its own default, and a line may not show the address."""
+    if not _takes_unlisted_names(own):
+        return "-"
+    return "?" if _takes_unlisted_names(others) else "+"
+
+
+def _make_name_rules(hosts: Sequence[VirtualHost], own: Site, others: Site) -> Iterator[str]:
+    """The exact names of the application, those of other sites, and then the rest with the longest wildcards first."""
+    signs = _find_signs([host for host in hosts if host in own or host in others], own)
+    exact = {name for name, sign in signs.items() if sign != "?" and not {"*", "?"} & set(name)}
+    for sign in "+-":
+        yield sign + "|".join(_to_pattern(name) for name in sorted(exact) if signs[name] == sign)
+    for name in sorted(signs.keys() - exact, key=lambda name: ("*" in name, name.endswith("*"), -len(name), name)):
+        yield signs[name] + _to_pattern(name)
+
+
+def _find_signs(hosts: Sequence[VirtualHost], own: Site) -> dict[str, str]:
+    """By name. It is `?` if both sides have the name, or if an earlier wildcard of the other side takes it."""
+    signs: dict[str, str] = {}
+    for host in hosts:
+        sign = "+" if host in own else "-"
+        for name in filter(NAME_PATTERN.fullmatch, host.names):
+            rivals = [other for other in signs if signs[other] != sign]
+            is_taken = host.is_chosen_by_order and any(fnmatchcase(name, rival) for rival in rivals)
+            signs[name] = "?" if is_taken or name in rivals else sign
+    return signs
+
+
+def _to_pattern(name: str) -> str:
+    return name.replace(".", "[.]").replace("*", "[-a-z0-9_.*]*").replace("?", ".")

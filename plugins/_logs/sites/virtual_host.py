@@ -1,6 +1,7 @@
 """One `server` block of nginx or `<VirtualHost>` of Apache, as far as it matters for an access log."""
 
 import re
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from console import api
@@ -8,14 +9,28 @@ from console import api
 FLAG_MARK = "watchkeeper"
 """A part of the lines that make a web server obey the flag."""
 PLACEHOLDER_NAMES = frozenset(("", "_", "localhost"))
+END_OF_NAME_PATTERN = "([^-a-z0-9_.].*)?"
+"""For a name that a variable follows directly, as in `$host$request_uri`."""
 
 
 class NamePosition(NamedTuple):
-    """Where a line of the log has the name of the site. Both count from 1, as awk does."""
+    """Where a line of the log has the name of the site. The patterns are for awk, and for a line in lower case."""
 
     part: int
-    """Of the parts between double quotes."""
-    word: int
+    """Of the parts between double quotes, counted from 1. Web servers escape the quotes in a value."""
+    part_count: int
+    pattern_before: str
+    """For all that this part has before the name."""
+    pattern_after: str
+
+
+class LogVariables(NamedTuple):
+    """The regular expressions for the variables in the log formats of one web server."""
+
+    any: str
+    site_name: str
+    single_word: str
+    """Those whose value has neither a space nor a slash. Any other one may have anything."""
 
 
 class VirtualHost(api.Immutable, kw_only=True):
@@ -29,6 +44,8 @@ class VirtualHost(api.Immutable, kw_only=True):
     """It gets the requests for unknown names at one of its addresses."""
     has_flag_lines: bool
     name_position: NamePosition | None
+    is_chosen_by_order: bool = False
+    """The first host with a matching name gets a request, even if a later one has exactly that name."""
     log_fix: str
     """The line that gives a virtual host of this web server a log of its own."""
 
@@ -38,16 +55,40 @@ class VirtualHost(api.Immutable, kw_only=True):
 
     @property
     def takes_unlisted_names(self) -> bool:
-        return self.is_default or any(name.startswith("~") for name in self.names)
+        return self.is_default or not self.names or any(name.startswith("~") for name in self.names)
 
 
-def find_name_position(log_format: str, name_pattern: str, time_pattern: str) -> NamePosition | None:
-    """The position of the first variable that `name_pattern` matches; None without one. A time has two words."""
-    for part_number, part in enumerate(re.sub(time_pattern, "time zone", log_format).split('"'), 1):
-        for word_number, word in enumerate(part.split(), 1):
-            if re.search(name_pattern, word):
-                return NamePosition(part_number, word_number)
+def find_name_position(log_format: str, variables: LogVariables) -> NamePosition | None:
+    """The position of the first variable with the name of the site; None without one."""
+    parts = log_format.replace('\\"', '"').replace("\\t", "\t").split('"')
+    for number, part in enumerate(parts, 1):
+        # Texts and variables alternate, and a text comes first and last.
+        tokens = re.split(f"({variables.any})", part)
+        for index in range(1, len(tokens), 2):
+            if re.fullmatch(variables.site_name, tokens[index]):
+                before = _make_pattern(tokens[:index], variables)
+                rest = tokens[index + 1 :]
+                after = _make_pattern(rest, variables)
+                is_variable_next = len(rest) > 1 and not rest[0]
+                return NamePosition(number, len(parts), before, END_OF_NAME_PATTERN if is_variable_next else after)
     return None
+
+
+def _make_pattern(tokens: Sequence[str], variables: LogVariables) -> str:
+    pattern = ""
+    for index, token in enumerate(tokens):
+        if index % 2:
+            pattern += "[^ /]*" if re.fullmatch(variables.single_word, token) else ".*"
+        else:
+            pattern += "".join(map(_escape, token.lower()))
+    return pattern
+
+
+def _escape(character: str) -> str:
+    """Without a backslash, which the versions of awk read differently."""
+    if character in "^\\":
+        return "."
+    return f"[{character}]" if character in ".[]()*+?{}|$" else character
 
 
 def suggest_own_log(path: str) -> str:

@@ -187,6 +187,73 @@ async def test_the_proof_of_a_drain_knows_of_other_sites(server: WebServer, pref
     assert bool(logged.sharing_problem) == (not prefix)
 
 
+async def count_both_ways(server: WebServer, own: Sequence[str], others: Sequence[str]) -> tuple[int | str, int | str]:
+    """What the proof of a drain and the counters see of these requests; a text is why they measure nothing."""
+
+    async def send_mark(agent: str) -> None:
+        server.request("127.0.0.1", "/health", agent)
+
+    proof = LogCounter(server.open_log("shop.test"), send_mark)
+    counter = ServerCounter(server.open_log("shop.test"))
+    await proof.read()
+    await counter.read()
+    for host in (*own, *others):
+        server.request(host, "/a/b.html?next=http://blog.test/x=shop.test", agent='An "odd" blog.test agent')
+    logged = await proof.read()
+    await counter.read()
+    assert logged.problem or logged.request_count >= len(own)
+    return logged.problem or logged.sharing_problem or logged.request_count, counter.problem or counter.totals.answered
+
+
+NGINX_JSON = '{"time":"$time_iso8601","host":"$host","request":"$request","status":$status,"agent":"$http_user_agent"}'
+NGINX_TABS = '$time_iso8601\\t$remote_addr\\t$host\\t"$request"\\t$status\\t"$http_user_agent"'
+
+
+@pytest.mark.parametrize(
+    ("log_format", "is_combined"),
+    [
+        (f'{COMBINED} "$scheme://$host$request_uri"', True),
+        (f"{COMBINED} $host$request_uri", True),
+        (f"{COMBINED} $time_local $http_user_agent ${{host}} $request_time", True),
+        (f"{COMBINED} host=$host;port=$server_port", True),
+        (f"$remote_addr|$host|{COMBINED}", True),
+        (f"[$server_name] {COMBINED}", True),
+        (COMBINED.replace("$request", "$request_method $scheme://$host$request_uri $server_protocol"), True),
+        (f'"$host" {COMBINED}', False),
+        (f"$host {COMBINED}".replace("$request", "$uri"), False),
+        (NGINX_JSON, False),
+        (NGINX_TABS, False),
+    ],
+)
+async def test_any_format_of_nginx_is_counted_or_refused(server: WebServer, log_format: str, is_combined: bool) -> None:
+    with server.run_nginx((BLOG, SHOP), log_format):
+        counts = await count_both_ways(server, ("shop.test", "eu.shop.test:8443"), ("blog.test", "shop.testing"))
+    assert counts == (2, 2 if is_combined else f"{server.log} is not in the combined format")
+
+
+async def test_a_name_that_either_site_may_have_answered_is_not_measured(server: WebServer) -> None:
+    with server.run_nginx((BLOG, SHOP.replace("*.shop.test", "~^eu")), f"$host {COMBINED}"):
+        assert await count_both_ways(server, ("shop.test",), ("blog.test",)) == (1, 1)
+        for problem in await count_both_ways(server, ("eu1.test",), ()):
+            assert "the site of some lines is unknown; add `access_log" in str(problem)
+
+
+async def test_a_placeholder_as_first_name_is_that_of_the_application(server: WebServer) -> None:
+    with server.run_nginx((BLOG, SHOP.replace("server_name", "server_name _")), f"$server_name {COMBINED}"):
+        assert await count_both_ways(server, ("shop.test",), ("blog.test",)) == (1, 1)
+
+
+async def test_clients_in_another_format_than_the_health_checks_are_not_silence(server: WebServer) -> None:
+    with server.run_nginx(("server_name _;", f"{SHOP} access_log FOLDER/access.log;"), COMBINED):
+        counter = ServerCounter(server.open_log())
+        await counter.read()
+        with server.log.open("a") as log:
+            log.write('{"request": "GET /page"}\n')
+        server.request("127.0.0.1", "/health")
+        await counter.read()
+    assert counter.problem == f"some lines of {server.log} are not in the combined format"
+
+
 APACHE_HOSTS = (
     "DocumentRoot /var/www/html",
     "ServerName old.test\nDocumentRoot FOLDER\nRedirect permanent / https://shop.test/",
@@ -211,3 +278,25 @@ async def test_apache_counts_one_site_of_vhost_combined(server: WebServer) -> No
         for host in ("shop.test", "www.shop.test", "blog.test", "unknown.test"):
             server.request(host)
         assert await count(server.open_log()) == (2, 0)
+
+
+@pytest.mark.parametrize(
+    "log_format",
+    [
+        f"%V {APACHE_COMBINED}",
+        rf"{APACHE_COMBINED} \"%{{Host}}i%U%q\"",
+        rf"{APACHE_COMBINED} \"%{{REQUEST_SCHEME}}e://%v%U\" %D",
+        f"%{{%d %b %Y}}t %{{User-Agent}}i %v:%p {APACHE_COMBINED}",
+        rf"{APACHE_COMBINED}\t%400,501{{Referer}}i\tvhost=%v",
+    ],
+)
+async def test_any_format_of_apache_is_counted(server: WebServer, log_format: str) -> None:
+    with server.run_apache((*APACHE_HOSTS, APACHE_BLOG), log_format):
+        assert await count_both_ways(server, ("shop.test", "www.shop.test"), ("blog.test", "unknown.test")) == (2, 2)
+
+
+async def test_a_name_that_an_earlier_wildcard_of_apache_takes_is_not_left_out(server: WebServer) -> None:
+    hosts = (APACHE_HOSTS[0], APACHE_HOSTS[2].replace("www.shop", "*"), APACHE_BLOG)
+    with server.run_apache(hosts, f"%V {APACHE_COMBINED}"):
+        for problem in await count_both_ways(server, ("blog.test",), ()):
+            assert "the site of some lines is unknown" in str(problem)
