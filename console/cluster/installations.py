@@ -4,6 +4,7 @@ from collections import defaultdict
 
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names, pluralize
+from console.cluster.site_model.failed_nodes import is_server_useless
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind
 
@@ -55,6 +56,18 @@ def list_differences(snapshot: Snapshot) -> list[InstallationDifference]:
 def list_servers_reporting_item(snapshot: Snapshot, item: ComparedItem) -> list[str]:
     """The servers on which this item was read."""
     return [i.node for i in snapshot.installations if any(o.value and o.title == item.title for o in i.items)]
+
+
+def has_own_key_in_outage(snapshot: Snapshot, name: str) -> bool:
+    """Whether no other server answers clients, and this one still has the keys with which it was in service.
+
+    Beside a working peer, that proves too little: the peer may have got a new key since.
+    """
+    hold = snapshot.find_hold(name)
+    own = snapshot.find_installation(name)
+    if hold is None or own is None or not own.key_marks or own.key_marks != hold.key_marks:
+        return False
+    return all(is_server_useless(snapshot, other) for other in snapshot.app_servers if other.name != name)
 
 
 def join_server_names(names: list[str]) -> str:

@@ -21,13 +21,15 @@ BalancerBypass = tuple[str, Bypass]
 
 
 def is_out_of_service(server: AppServer) -> bool:
-    """Whether the entries of a server that are not ready have no sessions and get no requests (rule 1).
+    """Whether the entries of a server that are not ready have no sessions and get no requests (rule 1)."""
+    return not (may_have_sessions(server) or describe_remaining_requests(server))
 
-    Uncounted sessions matter only where they can last.
-    """
+
+def may_have_sessions(server: AppServer) -> bool:
+    """Whether it has sessions where it is not ready. Uncounted ones matter only where they can last."""
     entries = _list_closed_entries(server)
     may_last = server.health is not Health.DOWN and any(e.sessions is None and e.long_connections for e in entries)
-    return not (any(entry.sessions for entry in entries) or may_last or describe_remaining_requests(server))
+    return any(entry.sessions for entry in entries) or may_last
 
 
 def describe_state(server: AppServer) -> str:

@@ -24,6 +24,8 @@ SAFE_PATH_PATTERN = re.compile(r"/[\w./@+-]*")
 MAX_TASK_LOG_AGE_MINUTES = 24 * 60
 DIGEST_HMAC_KEY = secrets.token_bytes(32)
 """Never stored: with a plain digest in a recording, a weak password in a file could be guessed."""
+KEY_MARK_LENGTH = 5
+"""20 bits miss one change of a million, and are too few to reveal an encryption key. Other files get no mark."""
 DENIED_MESSAGE = "Permission denied"
 MISSING_MESSAGE = "No such file"
 """In the C locale; the exit status is the same for both."""
@@ -111,7 +113,8 @@ class LinuxInstallation:
             return api.ComparedItem(kind=kind, path=shown, value=match[0])
         if match := DIGEST_PATTERN.match(output):
             label = hmac.digest(DIGEST_HMAC_KEY, match[1].encode(), "sha256").hex()[:16]
-            return api.ComparedItem(kind=kind, path=shown, value=label)
+            mark = _make_key_mark(match[1]) if kind is api.ComparedItemKind.KEY_FILE else ""
+            return api.ComparedItem(kind=kind, path=shown, value=label, key_mark=mark)
         missing = "version number" if kind is api.ComparedItemKind.VERSION else "digest"
         return api.ComparedItem(kind=kind, path=shown, read_error=f"no {missing} was found")
 
@@ -167,6 +170,10 @@ class LinuxInstallation:
             expected = "an absolute path, or one below an absolute `directory`, without spaces or wildcards"
             raise ValueError(f"expected {expected}, got {full!r}")
         return full
+
+
+def _make_key_mark(digest: str) -> str:
+    return hmac.digest(b"watchkeeper key mark", digest.encode(), "sha256").hex()[:KEY_MARK_LENGTH]
 
 
 def _find_path(argv: list[str]) -> str:

@@ -140,4 +140,5 @@ def parse_hold(document: Document) -> api.Hold:
         is_downtime=bool(document.get("downtime")),
         is_persisted=bool(document.get("persisted")),
         dns_backends=tuple(map(str, document.get("dns_backends", ()))),
+        key_marks=tuple(map(str, document.get("key_marks", ()))),
     )

@@ -138,16 +138,22 @@ async def _update_hold(
         # A plan that was made without the holds has a hold for its stop, although the node already had another one.
         if planned is None or (planned.service_stopped and not stored.stopped):
             return await _record_later_stop(run, lock, store, stored)
-        if not plan.steps and stored.admin is planned.admin_state:
+        if _is_repetition(plan) and stored.admin is planned.admin_state:
             return f"; {stored.describe()}"
     return await _record_hold(run, cluster, lock, store, planned)
+
+
+def _is_repetition(plan: Plan) -> bool:
+    """It changes nothing: it has no steps, or only waits for the sessions of a server that is already drained."""
+    only_waits = all(step.proof.waits_for_sessions for step in plan.steps)
+    return not plan.steps or (only_waits and plan.effect in (Effect.DRAIN, Effect.MAINT))
 
 
 def _may_keep_hold(plan: Plan) -> bool:
     """A stop or a start changes only a part of a hold, and a plan that changes nothing leaves it to its owner."""
     if plan.hold is None:
         return bool(plan.steps) and plan.effect in (Effect.STOP, Effect.START)
-    is_repeated = not plan.steps and plan.hold.admin_state is not Admin.READY and plan.hold.duration_s is None
+    is_repeated = _is_repetition(plan) and plan.hold.admin_state is not Admin.READY and plan.hold.duration_s is None
     return plan.hold.service_stopped or is_repeated
 
 
@@ -173,6 +179,7 @@ async def _record_hold(
     since = datetime.now(UTC)
     until = None if planned.duration_s is None else since + timedelta(seconds=planned.duration_s)
     replaced = cluster.poller.snapshot().find_hold(target)
+    ready = planned.admin_state is Admin.READY
     hold = Hold(
         target=target,
         admin=planned.admin_state,
@@ -185,10 +192,10 @@ async def _record_hold(
         is_downtime=planned.is_downtime,
         is_persisted=planned.is_persisted or (replaced is not None and replaced.is_persisted),
         dns_backends=planned.dns_backends,
+        key_marks=await _find_key_marks(run.plan, cluster, replaced) if store and not ready else (),
     )
     if planned.is_downtime and replaced and replaced.admin is Admin.MAINT:  # it keeps its owner and its reason
         hold = replace(replaced, until=until or replaced.until, is_downtime=True, is_persisted=hold.is_persisted)
-    ready = planned.admin_state is Admin.READY
     event_class = events.HoldEnded if ready else events.HoldBegun
     event = event_class(admin_state=planned.admin_state, owner=hold.owner, until=until.isoformat() if until else None)
     await cluster.journal.write(event, run=run.id, action=run.plan.action, target=target, reason=reason)
@@ -201,6 +208,25 @@ async def _record_hold(
         subject = "end of the hold" if ready else "hold"
         return f"; the {subject} was recorded in the local journal only, other consoles will not show it: {problem}"
     return "" if until is None else f"; hold until {format_time(until, 'minutes')}"
+
+
+async def _find_key_marks(plan: Plan, cluster: LiveCluster, replaced: Hold | None) -> tuple[str, ...]:
+    """Those of the keys with which the target was last in service; empty if they are unknown. Never raises."""
+    was_ready = any(step.undo and step.undo.new_admin_state is Admin.READY for step in plan.steps)
+    if not was_ready:
+        return replaced.key_marks if replaced else ()
+    snapshot = cluster.poller.snapshot()
+    if (known := snapshot.find_installation(plan.target)) and known.key_marks:
+        return known.key_marks
+    server = snapshot.find_app_server(plan.target)
+    reader = cluster.plugins.installation_readers.get(plan.target)
+    if reader is None or server is None or server.health is not Health.UP:  # a silent host would delay the result
+        return ()
+    try:
+        async with asyncio.timeout(MAX_WAIT_S):
+            return (await reader.look()).key_marks
+    except Exception:  # noqa: BLE001 - a plugin may raise anything
+        return ()
 
 
 async def _record_election_blocks(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:

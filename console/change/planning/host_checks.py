@@ -6,7 +6,9 @@ from console.change.operations.nodes.host_checks import list_step_inspections
 from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.database_access import AccessQuery
 from console.cluster.snapshot.questions import (
+    AccessQuestion,
     InstallationMachineQuestion,
     LongWritesQuestion,
     MachineQuestion,
@@ -21,10 +23,18 @@ def list_host_inspections(plan: Plan) -> list[Question]:
         questions.insert(0, MachineQuestion(plan.target))
     elif plan.effect is Effect.READY:  # the key of another server would always seem to be the right one
         questions.insert(0, InstallationMachineQuestion(plan.target))
+    if new_server := make_new_server_question(plan):
+        questions.append(new_server)
     if step_down := find_step_down(plan.main_steps):
         questions.append(LongWritesQuestion(step_down.address))
     questions += list_client_questions(plan.main_steps)
     return list(dict.fromkeys(questions))
+
+
+def make_new_server_question(plan: Plan) -> AccessQuestion | None:
+    """Which database the application server uses that this plan adds; None for any other plan."""
+    adds_server = bool(plan.steps) and find_action(plan.action).new_node_role == "app"
+    return AccessQuestion(query=AccessQuery(new_server=plan.target)) if adds_server else None
 
 
 def list_questions(plan: Plan) -> list[Question]:

@@ -21,6 +21,7 @@ from console.change.planning.rules import (
     holds,
     hosts,
     installations,
+    new_server_database,
     outside_balancers,
     preparation,
     running_syncs,
@@ -29,6 +30,7 @@ from console.change.planning.rules import (
     start_at_boot,
     tagged_reads,
     team,
+    unchanged,
     unread,
 )
 from console.change.values.action import Action, ParameterValue, ReverseAction
@@ -61,6 +63,8 @@ RULES: tuple[Rule, ...] = (
     unread.check_unread_data,
     installations.check_installation,
     preparation.check_preparation,
+    new_server_database.check_database_of_new_server,
+    unchanged.check_purpose_holds,
     history.note_disk_growth,
     team.check_team,
     history.note_past_step_downs,

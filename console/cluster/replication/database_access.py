@@ -25,7 +25,9 @@ def find_access_inspection(snapshot: Snapshot, new_addresses: Iterable[str] = ()
     needed = set(new_addresses)
     for inspection in sorted(snapshot.inspections, key=lambda each: each.age_s or 0.0):
         query = inspection.request.access_query
-        if query and inspection.database_access and needed.issubset(query.new_addresses):
+        if query is None or query.new_server:
+            continue
+        if inspection.database_access and needed.issubset(query.new_addresses):
             return inspection
     return None
 
@@ -65,8 +67,11 @@ def list_broken_paths(access: DatabaseAccess, replica_set: ReplicaSet) -> list[s
 
 def list_own_strings(access: DatabaseAccess, replica_set: ReplicaSet) -> list[ConnectionString]:
     """If some strings name a member, the others are for another database."""
-    own = [s for s in access.strings if any(_find_member(access, address, replica_set) for address in s.addresses)]
-    return own or list(access.strings)
+    return [string for string in access.strings if names_member(access, string, replica_set)] or list(access.strings)
+
+
+def names_member(access: DatabaseAccess, string: ConnectionString, replica_set: ReplicaSet) -> bool:
+    return any(_find_member(access, address, replica_set) for address in string.addresses)
 
 
 def find_only_member(access: DatabaseAccess, replica_set: ReplicaSet) -> Member | None:

@@ -161,6 +161,8 @@ class Hold(Immutable, kw_only=True):
     dns_backends: tuple[str, ...] = ()
     """The backends in which DNS had given the server a slot. It can lose these while it is stopped. Those of another
     server of its service are `server/backend`."""
+    key_marks: tuple[str, ...] = ()
+    """Those of the key files with which the server was in service until this hold; empty if they are unknown."""
 
     @property
     def stop(self) -> PlannedStop | None:

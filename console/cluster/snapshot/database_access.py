@@ -54,3 +54,5 @@ class AccessQuery(Immutable, kw_only=True):
     """Those of future members, which are tested beside the present ones."""
     stopped_node: str = ""
     """If it is set, they are asked only if this node is a member."""
+    new_server: str = ""
+    """If it is set, only this server is asked, and a few others for comparison."""

@@ -26,6 +26,8 @@ class ComparedItem(Immutable, kw_only=True):
     """Why it was not read."""
     is_default_path_missing: bool = field(default=False, name="is_optional")
     """It does not exist, and its path is only a default."""
+    key_mark: str = ""
+    """For a key file that was read: a checksum of a few bits, which is equal in all consoles."""
 
     @property
     def title(self) -> str:
@@ -41,3 +43,9 @@ class Installation(Immutable, kw_only=True):
     """Whether it runs the background tasks; None if unknown."""
     reason: str = ""
     """Why nothing was read."""
+
+    @property
+    def key_marks(self) -> tuple[str, ...]:
+        """Those of all its key files; empty unless each was read."""
+        marks = tuple(item.key_mark for item in self.items if item.kind is ComparedItemKind.KEY_FILE)
+        return marks if all(marks) else ()

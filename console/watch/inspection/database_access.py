@@ -16,6 +16,7 @@ from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.service_group import ServiceGroup
 
 MAX_ASKED_SERVERS = 24
+MAX_COMPARED_SERVERS = 2
 READ_TIMEOUT_S = 10.0
 
 
@@ -54,7 +55,15 @@ async def read_database_access(
         repeated = await ask(server) if is_slow else access
         return repeated if repeated.paths else access
 
-    return await run_together(*map(ask_again_if_slow, choose_servers(snapshot, plugins.shell_name_by_node)))
+    servers = choose_servers(snapshot, plugins.shell_name_by_node)
+    if query.new_server:
+        known = (*snapshot.app_servers, *snapshot.spare_servers)
+        new = [
+            server for server in known if server.name == query.new_server and server.name in plugins.shell_name_by_node
+        ]
+        peers = [server for server in servers if server.is_serving and server not in new]
+        return await run_together(*map(ask, (*new, *peers[:MAX_COMPARED_SERVERS])))
+    return await run_together(*map(ask_again_if_slow, servers))
 
 
 def choose_servers(snapshot: Snapshot, shell_name_by_node: Mapping[str, str]) -> list[AppServer]:

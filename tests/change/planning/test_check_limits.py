@@ -387,7 +387,8 @@ def test_at_most_five_nodes_with_the_same_address_are_named(neighbours: int, sho
 @pytest.mark.parametrize("sticky", [False, True])
 def test_a_drain_leaves_a_down_server_in_maintenance_if_sticky_clients_would_return(sticky: bool) -> None:
     plan = make_plan(
-        with_pools(SERVER(health=DOWN), "app2", admin=Admin.MAINT, sticky=sticky), "drain app2 sticky=keep persist=no"
+        with_pools(SERVER(health=DOWN), "app2", admin=Admin.MAINT, sessions=0, sticky=sticky),
+        "drain app2 sticky=keep persist=no",
     )
     assert (not plan.steps, any("stays in maintenance" in note for note in plan.notes)) == (sticky, sticky)
 

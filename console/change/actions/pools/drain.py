@@ -17,6 +17,7 @@ from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, Parameter, ParameterValue, make_deadline_parameters
 from console.change.values.plan import Plan, PlanError, PlannedHold
 from console.cluster.findings.pools import join_backend_names
+from console.cluster.remaining_traffic import may_have_sessions
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
@@ -102,10 +103,11 @@ def _make_drain_plan(snapshot: Snapshot, server: AppServer, parameters: Mapping[
     drained = replace(server, entries=tuple(entry for entry in server.entries if entry not in kept))
     drain_step = pool.make_drain_step(snapshot, server, drained.entries)
     wait_step = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]))
+    has_work = drain_step or server.has_flag or may_have_sessions(server)
     return Plan(
         title=f"Drain {target}",
         checks=(*check_backends(snapshot, server), check_capacity(snapshot, server)),
-        steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step or server.has_flag else (),
+        steps=tuple(step for step in (drain_step, wait_step) if step) if has_work else (),
         state_fingerprint=pool.make_state_fingerprint(server),
         notes=(
             *([kept_note] if kept else ()),

@@ -23,6 +23,7 @@ from console.change.operations.pools.session_wait import (
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, PlanError, Step
 from console.change.values.proof import Proof
+from console.cluster.remaining_traffic import may_have_sessions
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 
 RETURN_TIMEOUT_S = 30.0
@@ -78,7 +79,7 @@ def make_maint_steps(
 ) -> tuple[Step, ...]:
     """Drain where possible, wait for sessions, then maintenance, and wait for the sessions that a drain cannot end.
 
-    A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
+    A server that is already in maintenance needs only the last wait, if it has sessions or `stops` next.
     """
     short = f"put {server.name} into maintenance"
     description = Abridged(f"{short} {describe_means(server)}", short)
@@ -87,7 +88,7 @@ def make_maint_steps(
     if server.has_flag:  # for the load balancer, a drain is the same; a flag that is already set proves nothing
         return tuple(step for step in (maint_step, last_wait) if step)
     if maint_step is None:
-        return (last_wait,) if stops and last_wait else ()
+        return (last_wait,) if last_wait and (stops or may_have_sessions(server)) else ()
     counted = [pool for pool in server.entries if can_drain(snapshot, pool) and pool.sessions is not None]
     # A sticky client can begin a request at any time before the maintenance.
     drain_suffices = len(counted) == len(server.entries) and not any(pool.sticky or pool.bypasses for pool in counted)

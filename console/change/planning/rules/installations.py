@@ -16,6 +16,7 @@ from console.change.planning.draft import Draft, Lead, Remark
 from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.installations import (
+    has_own_key_in_outage,
     join_server_names,
     list_servers_reporting_item,
 )
@@ -51,11 +52,19 @@ def _compare_with_peers(draft: Draft, own: Installation) -> Iterator[Remark]:
     if plugins.installation_readers:
         replaced = list_placed_paths(draft.plan.steps)  # the run compares them afterwards
         yield from check_items(snapshot, replace(own, items=tuple(i for i in own.items if i.path not in replaced)))
+        for item in own.items:
+            if item.kind is ComparedItemKind.KEY_FILE and item.path in replaced and item.value:
+                loss = "data that was written with its present key becomes unreadable there"
+                yield Risk(RiskKind.WEAKNESS, f"the encryption key {item.path} of {own.node} is replaced: {loss}")
     if not draft.plan.steps:
         return
     if outdated := _describe_outdated_version(snapshot, own):
         yield Risk(RiskKind.CLIENT_HARM, outdated)
-    if problem := _find_key_problem(snapshot, own, has_key_files=plugins.has_key_files):
+    problem = _find_key_problem(snapshot, own, has_key_files=plugins.has_key_files)
+    if problem and has_own_key_in_outage(snapshot, own.node):
+        unchanged = "unchanged since it was in service"
+        yield Check(name=f"encryption key of {own.node}", ok=True, actual=unchanged, expected=unchanged)
+    elif problem:
         yield from _assume_wrong_key(draft.plan, problem)
     elif not plugins.installation_readers:  # an unknown application may have no key and no version file
         return

@@ -13,6 +13,7 @@ from console.change.operations.pools.proofs import find_pool_member
 from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.planning.draft import Draft
 from console.change.values.plan import Check, Plan
+from console.cluster.installations import has_own_key_in_outage
 from console.cluster.snapshot import Health, Member, Snapshot
 
 
@@ -71,6 +72,8 @@ def _check_installations(snapshot: Snapshot, plan: Plan, servers: Collection[str
     others = [name for name in servers if name != plan.target]
     if reason := _find_installation_failure(snapshot, plan.target):
         yield Check.from_failed_read(f"installation on {plan.target}", reason)
+    elif has_own_key_in_outage(snapshot, plan.target):
+        return
     elif adds_traffic and others and all(_find_installation_failure(snapshot, name) for name in others):
         reason = _find_installation_failure(snapshot, others[0])
         yield Check.from_failed_read("installations on the other servers", reason)

@@ -191,7 +191,7 @@ def test_ready_turns_an_agent_check_on_again() -> None:
 
 
 def test_draining_a_drained_server_needs_no_step() -> None:
-    assert plan(draining(), sticky="keep", persist="no").steps == ()
+    assert plan(with_pools(draining(), "app2", sessions=0), sticky="keep", persist="no").steps == ()
     assert not plan(draining()).blocking_checks
 
 
@@ -317,7 +317,9 @@ def test_a_passed_check_shows_no_fix() -> None:
     ("health", "sticky", "stays"), [(Health.DOWN, True, True), (Health.DOWN, False, False), (Health.UP, True, False)]
 )
 def test_a_drain_sends_no_sticky_clients_to_a_server_that_is_down(health: Health, sticky: bool, stays: bool) -> None:
-    in_maint = with_server(with_pools(calm(), "app2", admin=Admin.MAINT, sticky=sticky), "app2", health=health)
+    in_maint = with_server(
+        with_pools(calm(), "app2", admin=Admin.MAINT, sticky=sticky, sessions=0), "app2", health=health
+    )
     made = plan(in_maint, sticky="keep", persist="no")
     assert not made.blocking_checks
     assert bool(made.steps) is not stays

@@ -9,6 +9,7 @@ from console.base.values.freshness import NOT_READ_YET_REASON
 from console.change.actions.nodes.installation_checks import (
     check_same_files,
 )
+from console.change.operations.nodes.preparation import PlaceFile
 from console.change.planning.rules.installations import NO_SSH_ACCESS_REASON, UNCOMPARED_KEY_FIX, check_installation
 from console.change.values.plan import Plan, PlannedHold
 from console.cluster.fault_tolerance.impact import RiskKind
@@ -20,10 +21,12 @@ from console.cluster.installations import (
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind, Installation
+from console.cluster.snapshot.preparation import NeededFile
 from console.watch.instances.plugin_instances import PluginInstances
 from tests.change.planning.limits import make_plan
 from tests.change.planning.rules.drafts import apply_rule
 from tests.cluster.pictures import calm, with_pools, with_server, with_spare_server
+from tests.cluster.situations import HOLD
 
 CALM = calm()
 DRAINED = with_pools(CALM, "app2", admin=Admin.DRAIN)
@@ -116,6 +119,32 @@ def test_a_key_that_cannot_be_read_counts_as_a_wrong_one(effect: Effect, result:
     assert [check.result for check in plan.checks] == [result]
     assert list_unchecked_reasons(plan) == [NO_SSH_ACCESS_REASON]
     assert plan.blocking_checks or plan.risks[0].kind is RiskKind.DATA_LOSS
+
+
+@pytest.mark.parametrize(
+    ("marks", "peers", "is_safe"),
+    [
+        (("abc",), Health.DOWN, True),
+        (("old",), Health.DOWN, False),
+        ((), Health.DOWN, False),
+        (("abc",), Health.UP, False),
+    ],
+    ids=["unchanged", "changed", "unknown", "no outage"],
+)
+def test_an_unchanged_key_is_enough_in_an_outage(marks: tuple[str, ...], peers: Health, is_safe: bool) -> None:
+    snapshot = install(DRAINED, app2=(replace(KEY, key_mark="abc"),))
+    for name in ("app1", "app3"):
+        snapshot = with_pools(with_server(snapshot, name, health=Health.UNKNOWN), name, check=peers)
+    plan = check(replace(snapshot, holds=(replace(HOLD, target="app2", key_marks=marks),)))
+    assert [risk.kind for risk in plan.risks] == ([] if is_safe else [RiskKind.DATA_LOSS])
+
+
+@pytest.mark.parametrize(("own", "kinds"), [(OTHER_KEY, [RiskKind.WEAKNESS]), (MISSING_KEY, [])])
+def test_replacing_an_existing_key_is_a_named_harm(own: ComparedItem, kinds: list[RiskKind]) -> None:
+    [step, *_] = make_plan(DRAINED, "ready app2").steps
+    copy = replace(step, op=PlaceFile("app2", NeededFile(path=KEY.path, source="app1")))
+    plan = check(install(DRAINED, app1=(KEY,), app2=(own,)), steps=(copy,), effect=Effect.ADD)
+    assert [risk.kind for risk in plan.risks] == kinds
 
 
 def test_the_return_of_an_older_version_is_not_safe() -> None:
