@@ -47,7 +47,7 @@ class RunbookDriver:
         self.change_run_id = ""
         """The run of that plan; empty until it has begun."""
         self.is_resumed = False
-        """The run began earlier, so its duration and what clients got are known only in part."""
+        """The run began earlier, so its duration is known only in part."""
         self.requested_end: Literal["", "stop", "unwind"] = ""
         """Set when the operator has requested to stop or roll back; it answers all further questions."""
         self.problem = ""
@@ -97,8 +97,12 @@ class RunbookDriver:
 
     @property
     def client_summary(self) -> str:
-        """What clients got in that time, up to the newest stage; empty if there is nothing to report."""
-        return self._clients.summary if self._clients else ""
+        """What clients have got since the start of the run; empty if there is nothing to report."""
+        if self._clients is None:
+            return ""
+        if self.is_active:
+            return self._clients.summarize_until(read_service(self._get_snapshot()))
+        return self._clients.summary
 
     def get_duration_s(self, key: str) -> float | None:
         """Duration of a stage so far, in seconds; None if it was not started in this console."""
@@ -139,7 +143,7 @@ class RunbookDriver:
         for collection in (self.events, self._started_s, self._durations_s):
             collection.clear()
         self.is_resumed = bool(run.progress.reached_stages)
-        self._clients = ClientTally(read_service(self._get_snapshot()))
+        self._clients = run.begin_tally()
         self._began_s = time.monotonic()
         self._finished.clear()
         self._owner.run_worker(self._run_to_end(run), name="runbook")

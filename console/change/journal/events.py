@@ -302,7 +302,9 @@ class RunbookEnd(RunbookJournalEvent):
     """See RUNBOOK_OUTCOME_WORDS."""
 
 
-class RunbookFinished(RunbookEnd, tag="runbook.finished"): ...
+class RunbookFinished(RunbookEnd, tag="runbook.finished"):
+    state_by_machine: dict[str, str] | None = field(name="machines", default=None)
+    """After a rollback: what is true of each machine that the run has touched."""
 
 
 class RunbookTakenOver(RunbookEnd, tag="runbook.taken_over"): ...
@@ -319,6 +321,8 @@ class TargetsChosen(StageEvent, tag="runbook.targets"):
     targets: tuple[str, ...] = ()
     nodes: dict[str, tuple[str, ...]] | None = None
     """If the targets are machines: the nodes of each."""
+    missed_members: tuple[str, ...] | None = None
+    """Those for which the selector stands, but which were not available."""
     fingerprints: dict[str, str] | None = None
     """If TLS ends on the targets: the certificate that each has served."""
     certificate_paths: dict[str, tuple[str, ...]] | None = None
@@ -358,6 +362,12 @@ class StageRepeated(StageEvent, tag="runbook.repeated"):
 
     target: str = ""
     stages: tuple[str, ...] = ()
+
+
+class ServerFailed(StageEvent, tag="runbook.server_failed"):
+    """A server fails its clients, after this stage has returned it."""
+
+    target: str = ""
 
 
 class StageProblem(StageEvent, tag="runbook.problem"):

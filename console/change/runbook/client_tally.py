@@ -4,7 +4,11 @@ from collections.abc import Callable, Iterator
 
 from msgspec.structs import replace
 
+from console.change.journal import Journal
+from console.change.runbook.cluster_state import capture_state
+from console.change.runbook.measurements import add_requests, count_requests, decode_cluster_state, list_cluster_states
 from console.change.runbook.operator import RunbookEvent
+from console.change.runbook.progress import RunbookProgress
 from console.change.values.client_impact import ClientImpact, ServiceReading, compare_readings, read_service
 from console.cluster.snapshot import Snapshot
 
@@ -12,10 +16,21 @@ from console.cluster.snapshot import Snapshot
 class ClientTally:
     """Adds up the periods of a run. Those between its changes count too: an election can fall into one."""
 
-    def __init__(self, first_reading: ServiceReading) -> None:
+    def __init__(self, first_reading: ServiceReading, earlier: ClientImpact | None = None) -> None:
+        """`earlier` has the requests from the start of a resumed run until the first reading."""
+        self._earlier = earlier or ClientImpact()
         self._first_reading = first_reading
         self._last_reading = first_reading
         self._periods: list[ClientImpact] = []
+
+    @classmethod
+    def begin(cls, journal: Journal, progress: RunbookProgress, snapshot: Snapshot) -> ClientTally:
+        """The tally of a run that starts or is resumed now. Raises JournalError."""
+        records = journal.read_records(progress.first_record_number) if progress.reached_stages else ()
+        states = list(list_cluster_states(r for r in records if r.run_or_runbook_id == progress.id))
+        now = decode_cluster_state(capture_state(snapshot))
+        earlier = count_requests([*states, now and replace(now, is_after_resume=True)])
+        return cls(read_service(snapshot), earlier)
 
     def add_event(self, event: RunbookEvent, get_snapshot: Callable[[], Snapshot]) -> None:
         """End a period at the end of each change, at the beginning of each stage, and wherever the run can end."""
@@ -32,14 +47,17 @@ class ClientTally:
     @property
     def summary(self) -> str:
         """`none of 1804 requests failed; writes paused for 1.1 s`; empty if there is nothing to report."""
-        return "; ".join(filter(None, (self._describe_requests(), *self._describe_writes())))
+        return self.summarize_until(self._last_reading)
 
-    def _describe_requests(self) -> str:
-        whole = compare_readings(self._first_reading, self._last_reading)
+    def summarize_until(self, reading: ServiceReading) -> str:
+        """The summary with the requests up to this reading, because one stage can take hours."""
+        return "; ".join(filter(None, (self._describe_requests(reading), *self._describe_writes())))
+
+    def _describe_requests(self, last_reading: ServiceReading) -> str:
+        whole = add_requests([self._earlier, compare_readings(self._first_reading, last_reading)])
         notes = {note for period in (whole, *self._periods) for note in period.missing_data_notes}
         return replace(
             whole,
-            election=None,
             missing_data_notes=tuple(sorted(notes)),
             ended_sessions=tuple(clause for period in self._periods for clause in period.ended_sessions),
             outage=", ".join(dict.fromkeys(period.outage for period in self._periods if period.outage)),

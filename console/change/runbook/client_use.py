@@ -1,6 +1,7 @@
 """Whether clients have used the result of a manual stage. Its rollback, such as a restore, would lose their writes.
 
-Outside a downtime, they have if a node that the run kept out of service during that stage has returned. All stages of a
+Outside a downtime, they have if a node that the run kept out of service during that stage has returned. A command is
+still reversed on a server that has failed its trial, and has left again. All stages of a
 downtime get one answer, because an old version must not return without its database. It concerns every server, and the
 time since the first of these stages was last reached:
 
@@ -14,7 +15,7 @@ end is unknown, so rule 3 applies.
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
-from itertools import pairwise
+from itertools import islice, pairwise
 
 from console.base.values.immutable import Immutable
 from console.base.values.outcome import Outcome
@@ -22,7 +23,9 @@ from console.base.values.text import join_names, pluralize
 from console.change.journal import Journal, Record, RunState, events, find_run
 from console.change.runbook.cluster_state import capture_state
 from console.change.runbook.measurements import ClusterState, decode_cluster_state, subtract_counters
+from console.change.runbook.operator import find_task
 from console.change.runbook.progress import RunbookProgress, read_change_records
+from console.change.runbook.server_conditions import list_reachable_servers
 from console.change.runbook.stage_keys import find_stage_position
 from console.cluster.routing.downtime import list_open_servers
 from console.cluster.snapshot import Admin, Snapshot, Traffic
@@ -80,6 +83,15 @@ def _has_new_process_served(before: ClusterState | None, after: ClusterState | N
     return False
 
 
+def follows_downtime_rollback(progress: RunbookProgress, key: str) -> bool:
+    """Whether this stage lies in a downtime after one with a rollback, such as a backup, that reverses both."""
+    stages = (find_stage_position(progress.runbook, each) for each in progress.reached_stages)
+    earlier = [position.stage for position in islice(stages, progress.reached_stages.index(key) + 1) if position]
+    if earlier[-1].downtime and any(stage.downtime and stage.rollback for stage in earlier):
+        return True  # the operator keeps the clients out
+    return bool(_find_first_stage_of_downtime(progress, key))
+
+
 def _find_first_stage_of_downtime(progress: RunbookProgress, key: str) -> str:
     """The first one with a rollback, of the downtime in which this stage lies; empty if it lies in none."""
     is_in_downtime = False
@@ -107,6 +119,9 @@ def _has_absent_node_returned(
     later = _list_changes(progress, records, progress.reached_stages[index:])
     returned = {target for target, run in later if run.effect.returns_to_service and run.outcome is Outcome.DONE}
     returned |= {server.name for server in snapshot.app_servers if server.admin_states == {Admin.READY}}
+    task = find_task(progress, key)
+    if task and task.stage.command:  # a server that has failed is out again, and its peers run what is restored
+        returned -= {name for name in progress.failed_servers if name not in list_reachable_servers(snapshot)}
     return not absent.isdisjoint(returned)
 
 

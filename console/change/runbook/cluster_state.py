@@ -160,7 +160,18 @@ def _read_counters(balancer: Balancer, pools: Iterable[PoolMember]) -> dict[str,
     own = [pool for pool in pools if pool.balancer == balancer.name]
     entries = {f"{pool.backend}/{pool.server}": [pool.requests, pool.errors] for pool in own}
     is_answering = _describe_balancer(balancer) == BALANCER_UP_STATE
-    return {"process": balancer.process_id, "entries": entries if is_answering else None}
+    counters = {"process": balancer.process_id, "entries": entries if is_answering else None}
+    refusals = {f"{pool.backend}/{pool.server}": _count_refusals(pool) for pool in own if _count_refusals(pool)}
+    refusing = [f"{pool.backend}/{pool.server}" for pool in own if _fails_by_refusals(pool)]
+    return counters | {key: value for key, value in (("refusals", refusals), ("refusing", refusing)) if value}
+
+
+def _count_refusals(pool: PoolMember) -> int:
+    return pool.answers.refusals + pool.answers.redirects if pool.answers else 0
+
+
+def _fails_by_refusals(pool: PoolMember) -> bool:
+    return pool.serving and pool.traffic is not None and pool.traffic.turned_away > 0 and not pool.traffic.is_recovering
 
 
 def _sum(counts: list[int | None]) -> int | None:

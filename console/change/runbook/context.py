@@ -10,10 +10,11 @@ from console.change.journal import Journal, events
 from console.change.runbook.certificates import TLS_SELECTORS, check_tls_end, get_served_fingerprint
 from console.change.runbook.cluster_state import capture_state, list_stale_nodes
 from console.change.runbook.downtime import has_consent
-from console.change.runbook.error import RunStopped
+from console.change.runbook.error import RunStopped, StageError
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
+from console.change.runbook.tiers import find_selection_problem, list_missed_members
 from console.change.values.plan import PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import (
@@ -72,14 +73,22 @@ class RunbookContext(Immutable):
             await self.session.sharing.share_run(self.progress.id)
 
     async def select_targets(self, key: str, selector: str, only: str = "", also: str = "") -> tuple[str, ...]:
-        """The targets of a selector, chosen when the stage is first reached; a resumed run keeps them."""
+        """The targets of a selector, chosen when the stage is first reached; a resumed run keeps them.
+
+        Raises StageError if they are unknown or missing (tiers.py).
+        """
         if key not in self.progress.targets and selector in TLS_SELECTORS:
             await self._select_tls_targets(key, selector, only)
         elif key not in self.progress.targets:
             snapshot = await (self.read_states() if selector == "each app server" else self.session.refresh())
+            if problem := find_selection_problem(snapshot, selector, only, also):
+                raise StageError(problem)
             targets = select_nodes(snapshot, selector, only, also)
             nodes = list_nodes_by_machine(snapshot, selector, targets)
-            await self.record(events.TargetsChosen(stage=key, targets=targets, nodes=nodes or None))
+            missed = (member.name for member in list_missed_members(snapshot, selector, only))
+            others = tuple(name for name in missed if name not in self.progress.changed_at_by_target)
+            chosen = events.TargetsChosen(stage=key, targets=targets, nodes=nodes or None)
+            await self.record(replace(chosen, missed_members=others or None))
         return self.progress.targets[key]
 
     async def _select_tls_targets(self, key: str, selector: str, only: str) -> None:
@@ -87,6 +96,8 @@ class RunbookContext(Immutable):
         snapshot = await self.read_cluster(TlsEndQuestion())
         if not (check := check_tls_end(snapshot)).ok:
             raise RunStopped(check.describe())
+        if problem := find_selection_problem(snapshot, selector, only):
+            raise RunStopped(problem)
         targets = select_nodes(snapshot, selector, only)
         snapshot = await self.read_cluster(
             *map(ServedCertificateQuestion, targets), *map(CertificateFilesQuestion, targets)

@@ -37,10 +37,11 @@ from console.change.runbook.reboots import (
     list_nodes_to_reboot,
     warn_of_own_reboot,
 )
-from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
+from console.change.runbook.selectors import SELECTORS, list_nodes_by_machine, select_nodes
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.tables import StageTable
 from console.change.runbook.target import check_condition
+from console.change.runbook.tiers import explain_absent_tier, find_selection_problem
 from console.change.runbook.work_conditions import list_work_questions
 from console.change.values.action import ParameterValue, Tier
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
@@ -227,8 +228,9 @@ def _predict_stages(
     done = list[Plan]()
     for number, stage in list_stages(runbook, values):
         tasks = list(_list_stage_tasks(str(number), stage, values, current, progress))
-        if not tasks:
-            yield DryRunStage(key=str(number), title=stage.name, status="left out", message="no targets")
+        for result in _predict_selection(str(number), stage, values, current, progress, has_tasks=bool(tasks)):
+            yield result
+            refusals |= {result.message} if result.status == "refused" else set()
         for task in tasks:
             if progress and progress.is_stage_completed(task.key):
                 continue
@@ -251,6 +253,24 @@ def _predict_stages(
                 if after is None:
                     unpredictable_targets.add(task.target)
                 current = after or (before_target if task.target else current)
+
+
+def _predict_selection(
+    key: str,
+    stage: StageTable,
+    values: Mapping[str, ParameterValue],
+    snapshot: Snapshot,
+    progress: RunbookProgress | None,
+    *,
+    has_tasks: bool,
+) -> Iterator[DryRunStage]:
+    """The result of an `each` that would be refused or omitted; nothing for any other stage."""
+    is_open = bool(stage.each) and not (progress and key in progress.targets)
+    if is_open and (problem := find_selection_problem(snapshot, stage.each, *stage.fill_target_lists(values))):
+        yield DryRunStage(key=key, title=stage.name, status="refused", message=problem)
+    elif not has_tasks:
+        message = explain_absent_tier(snapshot, stage, "") or "no targets"
+        yield DryRunStage(key=key, title=stage.name, status="left out", message=message)
 
 
 def _list_reasons(refused: DryRunStage) -> set[str]:
@@ -314,8 +334,14 @@ def _predict_task(
 ) -> Iterator[Prediction]:
     """Predicted results of one stage, one per target, each with the snapshot after it."""
     stage = task.stage
+    on = task.fill_placeholders(stage.on)
+    is_chosen = progress is not None and f"{task.key}/on" in progress.targets
     if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
         yield DryRunStage(key=task.key, title=task.title, status="left out", message=check.name, check=check), snapshot
+    elif absence := explain_absent_tier(snapshot, stage, on):
+        yield DryRunStage(key=task.key, title=task.title, status="left out", message=absence), snapshot
+    elif on in SELECTORS and not is_chosen and (problem := find_selection_problem(snapshot, on)):
+        yield DryRunStage(key=task.key, title=task.title, status="refused", message=problem), snapshot
     elif condition := stage.check or stage.wait:
         yield _predict_condition(condition, task, snapshot, progress), snapshot
     elif reason := task.explain_missing_role(snapshot) or (

@@ -20,6 +20,10 @@ class ClusterChangedWhileAsking(StageError):
     """A node that the runbook keeps out of service was changed; a retry repeats the earlier stage too."""
 
 
+class TrialFailed(StageError):
+    """A server that the run has returned fails its clients, and the run has acted on that; the message says how."""
+
+
 class PlanOutdated(StageError):
     """Nothing was sent, because the cluster has changed since the plan was made."""
 

@@ -19,6 +19,7 @@ from console.base.values.outcome import Outcome
 from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.journal import events
 from console.change.journal.stage_numbers import describe_stage_key
+from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.client_use import read_client_use
 from console.change.runbook.context import RunbookContext, check_no_runbook_is_running, require_journal
 from console.change.runbook.downtime import (
@@ -28,12 +29,14 @@ from console.change.runbook.downtime import (
     list_stages_of_ended_downtime,
 )
 from console.change.runbook.dry_run import DryRunStage
+from console.change.runbook.ending import RunbookEnding
 from console.change.runbook.error import (
     ClusterChangedWhileAsking,
     RecheckRequested,
     RollbackRequested,
     RunStopped,
     StageError,
+    TrialFailed,
 )
 from console.change.runbook.format import Runbook
 from console.change.runbook.held_servers import keep_servers_held
@@ -51,16 +54,20 @@ from console.change.runbook.operator import (
 from console.change.runbook.progress import RunbookProgress, get_runbook_run, read_change_records, read_progress
 from console.change.runbook.resume_lock import lock_resumes
 from console.change.runbook.rollback import (
+    PendingRollback,
+    explain_kept_out_server,
+    explain_needless_repeat,
     explain_reverted_change,
     explain_unchecked_change,
     list_newest_changes,
     list_rollbacks,
     make_doubt_question,
 )
-from console.change.runbook.selectors import list_unavailable_nodes
+from console.change.runbook.rollback_result import describe_machines
 from console.change.runbook.stage import StageRunner
 from console.change.runbook.stage_keys import get_stage_title, list_stages
 from console.change.runbook.tables import StageTable
+from console.change.runbook.trial import READ_INTERVAL_S
 from console.change.sharing.sharing import RunTakenOver
 from console.change.values.action import DOWNTIME_PARAMETER, ParameterValue
 from console.change.values.events import join_sentences
@@ -75,6 +82,7 @@ class RunbookRun:
         self.progress = progress
         self._context = RunbookContext(session, operator, progress)
         self._stage = StageRunner(self._context)
+        self._ending = RunbookEnding(self._context, self._stage.trials)
         self._stopped_by = ""
         self._rollback_by = ""
         self._accepted_doubt = ""
@@ -127,6 +135,10 @@ class RunbookRun:
         """The operator has read this dry run, and has confirmed it as confirmation.py requires."""
         self._stage.confirmed_dry_run = dry_run
 
+    def begin_tally(self) -> ClientTally:
+        """What clients have got since the start of the run, also before a resume. Raises JournalError."""
+        return ClientTally.begin(self._context.journal, self.progress, self._context.session.snapshot)
+
     def stop(self, source: str) -> None:
         """Stop after the current step."""
         self._stopped_by = self._stopped_by or source
@@ -172,6 +184,7 @@ class RunbookRun:
                 TaskOwner() as tasks,
             ):
                 tasks.keep_running("restoring states after a reload", partial(keep_servers_held, self._context))
+                tasks.repeat("judging returned servers", self._watch_trials, READ_INTERVAL_S)
                 try:
                     async for event in self._run_to_end():
                         yield event
@@ -194,26 +207,69 @@ class RunbookRun:
                 yield RunbookEvent(kind="unwinding", message="rolling back completed changes, newest first")
                 async for event in self._roll_back():
                     yield event
+            async for event in self._end_trials():
+                yield event
         except RunStopped as stop:
-            await self._record_end(Outcome.PARTIAL, str(stop))
-            hint = f"To resume: `watchkeeper runbook resume {self.progress.id}`"
-            downtime = describe_stopped_downtime(self._context.session.snapshot, self.progress)
-            sentences = [str(stop), *self.progress.drill_summaries, downtime, hint]
-            yield RunbookEvent(kind="stopped", message=reduce(join_sentences, filter(None, sentences)))
-            return
-        if problem := await self._end_downtime():
-            yield RunbookEvent(kind="changed", message=problem)
+            yield await self._stop(str(stop))
+        else:
+            for event in await self._finish():
+                yield event
+
+    async def _stop(self, reason: str) -> RunbookEvent:
+        """Record that the run has stopped before its end; return its last event."""
         progress = self.progress
-        outcome, omission = _choose_outcome(progress)
-        await self._record_end(outcome, omission)
+        session = self._context.session
+        await self._stage.trial_repair.wait_until_idle()
+        snapshot = session.snapshot if self._stopped_by else await session.refresh_nodes()
+        machines = self._ending.judge_rollback().state_by_machine if progress.is_rolling_back else {}
+        message = reduce(join_sentences, describe_machines(machines), reason)
+        await self._record_end(Outcome.PARTIAL, message, machines)
+        hint = f"To resume: `watchkeeper runbook resume {progress.id}`"
+        sentences = [message, *progress.drill_summaries, describe_stopped_downtime(snapshot, progress), hint]
+        return RunbookEvent(kind="stopped", message=reduce(join_sentences, filter(None, sentences)))
+
+    async def _finish(self) -> list[RunbookEvent]:
+        """Record the outcome of a run that has reached its end; return its last events."""
+        progress = self.progress
+        problem = await self._end_downtime()
+        problems = [RunbookEvent(kind="changed", message=problem)] if problem else []
+        result = self._ending.choose_result()
+        message = reduce(join_sentences, [*result.reasons, *result.notes] or [""])
+        await self._record_end(result.outcome, message, result.state_by_machine)
         snapshot = self._context.session.snapshot
         notes = (describe_remaining_clients(plan, snapshot) for plan in self._stage.completed_plans)
         progress.client_notes = list(filter(None, notes))
-        result = f"{progress.runbook.table.title}: {outcome}"
-        sentences = [*filter(None, (result, omission)), *progress.drill_summaries, *progress.client_notes]
+        progress.result_reasons = list(result.reasons)
+        progress.result_notes = list(result.notes)
+        title = f"{progress.runbook.table.title}: {result.outcome}"
+        sentences = [title, *result.reasons, *progress.drill_summaries, *progress.client_notes]
         if self._has_kept_work:
             sentences.append("What clients may have used stays installed")
-        yield RunbookEvent(kind="finished", message=reduce(join_sentences, sentences))
+        end = RunbookEvent(kind="finished", message=reduce(join_sentences, sentences))
+        return [*problems, *(RunbookEvent(kind="check", message=note) for note in result.notes), end]
+
+    async def _watch_trials(self) -> None:
+        """Judge the servers on trial, also during a long stage, a question or a pause."""
+        stage = self._stage
+        stage.trials.judge()
+        if not stage.trials.failures:
+            return
+        if stage.is_waiting_for_person:
+            await stage.trial_repair.take_out_in_background()
+        else:
+            stage.interrupt_for_failed_trial()
+
+    async def _end_trials(self) -> AsyncIterator[RunbookEvent]:
+        """Wait until the last servers have served, and take out one that fails. Raises RunStopped."""
+        stage = self._stage
+        await stage.trials.wait_for_results(lambda: stage.cancelled)
+        async for event in stage.trial_repair.take_failing_servers_out():
+            yield event
+        results = stage.trial_repair.pop_results()
+        if self.progress.is_rolling_back:
+            await self._ending.wait_for_former_state(lambda: stage.cancelled)
+        elif results:
+            raise RunStopped(reduce(join_sentences, results))
 
     async def _end_downtime(self) -> str:
         """End the marks of the holds that stay; return why that has failed."""
@@ -252,26 +308,41 @@ class RunbookRun:
         async for event in self._finish_command():
             yield event
         records = read_change_records(self._context.journal, self.progress)
+        rollbacks = list_rollbacks(self.progress, records, self._context.session.snapshot)
         try:
-            for rollback in list_rollbacks(self.progress, records):
-                if rollback.task is None:
-                    yield RunbookEvent(kind="left out", message=rollback.description)
-                elif rollback.is_work:
-                    async for event in self._roll_back_work(rollback.key, rollback.task):
-                        yield event
-                else:
-                    async for event in self._run_stage(rollback.task, undo_id=rollback.run_id):
-                        yield event
+            for index, rollback in enumerate(rollbacks):
+                async for event in self._roll_back_one(rollback, rollbacks[:index]):
+                    yield event
         except RecheckRequested:
             async for event in self._roll_back():
+                yield event
+
+    async def _roll_back_one(
+        self, rollback: PendingRollback, earlier: Sequence[PendingRollback]
+    ) -> AsyncIterator[RunbookEvent]:
+        """Run one rollback, or say why it is omitted. `earlier` are those before it."""
+        task = rollback.task
+        snapshot = self._context.session.snapshot
+        if task is None:
+            yield RunbookEvent(kind="left out", message=rollback.description)
+        elif self.progress.is_stage_completed(task.key):
+            return
+        elif reason := explain_kept_out_server(self.progress, rollback, earlier, snapshot):
+            yield RunbookEvent(kind="left out", message=reason)
+        elif reason := explain_needless_repeat(self.progress, rollback, earlier, snapshot):
+            await self._context.record_stage_end(task, "left out", reason)
+            yield RunbookEvent(kind="left out", task=task, message=reason)
+        elif rollback.is_work:
+            async for event in self._roll_back_work(rollback.key, task):
+                yield event
+        else:
+            async for event in self._run_stage(task, undo_id=rollback.run_id):
                 yield event
 
     async def _roll_back_work(self, key: str, task: StageTask) -> AsyncIterator[RunbookEvent]:
         """Ask for it only if no client has used the result of that stage, or if the operator accepts a doubt."""
         context = self._context
         progress = self.progress
-        if progress.is_stage_completed(task.key):
-            return
         snapshot, _ = await run_together(context.read_states(), context.session.team.refresh())
         use = read_client_use(context.journal, progress, key, snapshot, context.session.team.list_runs())
         if use.doubt not in ("", self._accepted_doubt) and not self._keeps_downtime_work:
@@ -303,7 +374,10 @@ class RunbookRun:
             return
         started_s = time.monotonic()
         records = read_change_records(self._context.journal, self.progress)
-        newest = list(list_newest_changes(self.progress, records))  # an interrupted change is resumed by its own stage
+        # An interrupted change is resumed by its own stage, and one after a failed trial has no stage to repeat.
+        newest = [
+            change for change in list_newest_changes(self.progress, records) if find_task(self.progress, change[0])
+        ]
         snapshot = await self._context.session.refresh(*(target for _, target, _ in newest))
         since_s = time.monotonic() - started_s
         for key, target, plan in newest:
@@ -340,19 +414,15 @@ class RunbookRun:
         return tuple(takewhile(lambda ended: ended == key or ended not in changing, later))
 
     async def _list_tasks(self, key: str, stage: StageTable) -> list[StageTask]:
+        """Raises RunStopped if the targets of an `each` are unknown or missing, so that none is left out silently."""
         values = self.progress.parameter_values
         if not stage.each:
             return [StageTask(key=key, stage=stage, values=values)]
-        only, also = stage.fill_target_lists(values)
-        if only and key not in self.progress.targets:
-            await self._check_available(stage, only)
-        targets = await self._context.select_targets(key, stage.each, only, also)
+        try:
+            targets = await self._context.select_targets(key, stage.each, *stage.fill_target_lists(values))
+        except StageError as problem:
+            raise RunStopped(f"{stage.name}: {problem}") from None
         return list(expand_tasks(key, stage, values, targets, self.progress.nodes_by_machine))
-
-    async def _check_available(self, stage: StageTable, only: str) -> None:
-        """Raises RunStopped if a node that the operator named is missing, so that it is not left out silently."""
-        if missing := list_unavailable_nodes(await self._context.session.refresh(), only):
-            raise RunStopped(f"{stage.name}: {', '.join(missing)} is down, or no longer in the cluster")
 
     async def _run_stage(self, task: StageTask, undo_id: str = "") -> AsyncIterator[RunbookEvent]:
         """Run one stage; repeat it after a problem if the operator asks. Raises RunStopped or RollbackRequested."""
@@ -360,22 +430,39 @@ class RunbookRun:
             async for event in self._handle_requests(task):
                 yield event
             try:
-                async for event in self._stage.execute(task, undo_id):
+                async for event in self._execute_stage(task, undo_id):
                     yield event
             except StageError as problem:
-                message = f"{task.label}: {problem}"
+                message = str(problem) if isinstance(problem, TrialFailed) else f"{task.label}: {problem}"
                 found = events.StageProblem(stage=task.key, message=str(problem), differences=problem.differences)
                 await self._context.record(replace(found, cluster_state=self._context.cluster_state))
                 yield RunbookEvent(kind="problem", task=task, message=message)
                 async for event in self._resolve(task, problem, message):
                     yield event
 
+    async def _execute_stage(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
+        """Run a stage once, and act on a failed trial that explains its problem. Raises StageError."""
+        repair = self._stage.trial_repair
+        if self.progress.is_rolling_back:
+            async for event in repair.take_failing_servers_out():
+                yield event
+            repair.pop_results()
+        try:
+            async for event in self._stage.execute(task, undo_id):
+                yield event
+        except StageError as problem:
+            if not (self.progress.is_rolling_back or self._stage.cancelled):
+                async for event in repair.repair(problem):
+                    yield event
+            raise
+
     async def _handle_requests(self, task: StageTask) -> AsyncIterator[RunbookEvent]:
         """Pause, stop or roll back before a stage, if requested. Raises RunStopped or RollbackRequested."""
         if self.paused:
             await self._context.record(events.RunbookPaused(stage=task.key))
             yield RunbookEvent(kind="paused", task=task, message=f"paused before '{task.label}'")
-            await self._unpaused.wait()
+            with self._stage.wait_for_person():
+                await self._unpaused.wait()
             await self._context.record(events.RunbookUnpaused(stage=task.key))
             yield RunbookEvent(kind="continued", task=task)
         if self._rollback_by and not self.progress.is_rolling_back:
@@ -385,7 +472,9 @@ class RunbookRun:
 
     async def _resolve(self, task: StageTask, problem: StageError, message: str) -> AsyncIterator[RunbookEvent]:
         """Ask the operator how to handle a problem. Raises RunStopped or RollbackRequested."""
-        choices: tuple[OperatorChoice, ...] = ("again", "skip", "stop")
+        choices: tuple[OperatorChoice, ...] = (
+            ("again", "stop") if isinstance(problem, TrialFailed) else ("again", "skip", "stop")
+        )
         choices = (CONTINUE_CHOICE, *choices) if problem.differences else choices
         choices = choices if self.progress.is_rolling_back else (*choices, "unwind")
         if self._stage.cancelled:
@@ -398,7 +487,8 @@ class RunbookRun:
             regressions=problem.differences,
             choices=choices,
         )
-        answer = await self._context.operator.answer(question)
+        with self._stage.wait_for_person():
+            answer = await self._context.operator.answer(question)
         answered = events.ProblemAnswered(stage=task.key, choice=answer.choice, reason=answer.reason)
         if problem.differences and answer.choice == "skip":  # the operator has read the differences: show them once
             answered = replace(answered, is_compared=True, cluster_state=self._context.cluster_state)
@@ -410,15 +500,15 @@ class RunbookRun:
         if answer.choice == "skip":
             await self._stage.close_commands(answer.reason)
             yield await self._context.record_skip(task, answer)
-        if not isinstance(problem, ClusterChangedWhileAsking):
+        if not isinstance(problem, ClusterChangedWhileAsking | TrialFailed):
             self._stage.state_accepted = answer.choice == CONTINUE_CHOICE
         elif answer.choice == "again" or self.progress.is_rolling_back:  # clients may have come in
             raise RecheckRequested
 
-    async def _record_end(self, outcome: Outcome, message: str = "") -> None:
+    async def _record_end(self, outcome: Outcome, message: str, state_by_machine: dict[str, str]) -> None:
         word = events.RUNBOOK_OUTCOME_WORDS.get(outcome, str(outcome))
-        state = self._context.cluster_state
-        await self._context.record(events.RunbookFinished(outcome=word, message=message, cluster_state=state))
+        end = events.RunbookFinished(outcome=word, message=message, cluster_state=self._context.cluster_state)
+        await self._context.record(replace(end, state_by_machine=state_by_machine or None))
         await self._stage.command_folders.remove_recorded()
 
 
@@ -433,12 +523,3 @@ def _check_resumable(progress: RunbookProgress, session: RunbookSession, cluster
     if progress.is_running_elsewhere:
         pid = progress.owner_process.get("process.pid")
         raise PlanError(f"{progress.summary}. It is running in another console: process {pid}. Continue it there")
-
-
-def _choose_outcome(progress: RunbookProgress) -> tuple[Outcome, str]:
-    """The outcome of a run that has reached its end, and the sentence on what it has left undone, if anything."""
-    if progress.is_rolling_back:
-        return Outcome.ROLLED_BACK, ""
-    if skipped := progress.skipped_work:
-        return Outcome.INCOMPLETE, f"Skipped: {', '.join(skipped)}"
-    return Outcome.DONE, ""

@@ -5,9 +5,11 @@ from itertools import pairwise, starmap
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from console.base.values.duration import format_short_duration
 from console.base.values.text import clean, pluralize
+from console.change.journal import Record, events
 from console.change.values.client_impact import (
     ClientImpact,
     ServiceReading,
@@ -28,6 +30,10 @@ class BalancerCounters(msgspec.Struct, kw_only=True):
     """Changes when it is restarted."""
     server_counters: ServerCounters | None = msgspec.field(default=None, name="entries")
     """None: no answer."""
+    refusals: dict[str, int] = msgspec.field(default_factory=dict)
+    """The 4xx answers and redirects, by `backend/server`."""
+    refusing_entries: tuple[str, ...] = msgspec.field(default=(), name="refusing")
+    """Those whose refusals count as failures at this moment."""
 
 
 class ClusterState(ServiceReading, kw_only=True):
@@ -59,15 +65,39 @@ def describe_requests(states: Iterable[ClusterState | None], ended_sessions: Ite
     return f"{ended}; apart from that, {figures}" if ended else figures
 
 
-def _describe_counts(states: Iterable[ClusterState | None]) -> str:
-    impacts = list(starmap(_compare_states, pairwise(states)))
-    notes = ", ".join(sorted({note for impact in impacts for note in impact.missing_data_notes}))
-    missing = f"not measured: {notes}" if notes else ""
+def list_cluster_states(own_records: Iterable[Record]) -> Iterator[ClusterState]:
+    """The states in the records of one run, in their order."""
+    is_after_resume = False
+    for record in own_records:
+        event = record.event
+        is_after_resume |= isinstance(event, events.RunbookResumed | events.RunbookTakenOver)
+        if isinstance(event, events.RunbookJournalEvent) and (state := decode_cluster_state(event.cluster_state)):
+            yield replace(state, is_after_resume=is_after_resume)
+            is_after_resume = False
+
+
+def count_requests(states: Iterable[ClusterState | None]) -> ClientImpact:
+    """The requests and probes over successive states."""
+    return add_requests(list(starmap(_compare_states, pairwise(states))))
+
+
+def add_requests(impacts: Sequence[ClientImpact]) -> ClientImpact:
+    """The requests and probes of successive periods, and what they do not include."""
     counts = [impact.requests for impact in impacts if impact.requests]
-    probes = sum((impact.probes for impact in impacts), Traffic())
-    if not counts and not probes.failed:
+    return ClientImpact(
+        requests=sum(counts, Traffic()) if counts else None,
+        missing_data_notes=tuple(sorted({note for impact in impacts for note in impact.missing_data_notes})),
+        probes=sum((impact.probes for impact in impacts), Traffic()),
+    )
+
+
+def _describe_counts(states: Iterable[ClusterState | None]) -> str:
+    impact = count_requests(states)
+    missing = f"not measured: {', '.join(impact.missing_data_notes)}" if impact.missing_data_notes else ""
+    probes = impact.probes
+    if impact.requests is None and not probes.failed:
         return missing or "not measured"
-    total = sum(counts, Traffic())
+    total = impact.requests or Traffic()
     figures = f"{total.failed} of {total.answered} requests failed" if total.answered else "no requests"
     figures = add_probe_failures(figures, total, probes)
     return "; ".join(filter(None, (figures, f"{total.delayed} waited" if total.delayed else "", missing)))
@@ -96,10 +126,13 @@ def subtract_counters(before: ClusterState | None, after: ClusterState | None) -
         elif old.process_id != new.process_id:
             yield f"{name} was restarted"
         else:
-            yield from _subtract_entries(name, old.server_counters, new.server_counters)
+            yield from _subtract_entries(name, old, new)
 
 
-def _subtract_entries(name: str, before: ServerCounters, after: ServerCounters) -> Iterator[Traffic | str]:
+def _subtract_entries(name: str, old: BalancerCounters, new: BalancerCounters) -> Iterator[Traffic | str]:
+    """No console has judged the refusals of this time. Those of an entry have failed if they did before or after it."""
+    before = old.server_counters or {}
+    after = new.server_counters or {}
     yield from (f"{entry} was removed from {name}" for entry in before.keys() - after.keys())
     for entry, (requests, errors) in after.items():
         old_requests, old_errors = before.get(entry, (0, 0))
@@ -109,7 +142,10 @@ def _subtract_entries(name: str, before: ServerCounters, after: ServerCounters) 
             yield f"{name} reset the counters of {entry}"
         else:
             failed = errors - old_errors
-            yield Traffic(succeeded=requests - old_requests - failed, failed=failed)
+            is_refusing = entry in (*old.refusing_entries, *new.refusing_entries)
+            refused = max(0, new.refusals.get(entry, 0) - old.refusals.get(entry, 0)) if is_refusing else 0
+            counted = Traffic(succeeded=requests - old_requests - failed, failed=failed, refused=refused)
+            yield counted.fail_refusals(refused, 0)
 
 
 def describe_write_outages(states: Sequence[ClusterState]) -> str:

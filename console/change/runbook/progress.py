@@ -16,6 +16,7 @@ from console.base.values.times import format_time
 from console.change.actions.nodes import run_command
 from console.change.journal import Journal, Record, events
 from console.change.journal.run_state import list_past_changes
+from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.planning.registry import find_action
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
@@ -55,6 +56,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """The action that restores the state before the stage, by stage key and target; None: impossible."""
     last_cluster_state: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """State of the cluster at the last comparison."""
+    first_cluster_state: Mapping[str, Any] = msgspec.field(default_factory=dict)
+    """State of the cluster before the first stage."""
     changed_nodes: set[str] = msgspec.field(default_factory=set)
     """Nodes that this run has changed since then."""
     current_stage: str = ""
@@ -73,6 +76,15 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """When the last change of each target began."""
     client_notes: list[str] = msgspec.field(default_factory=list)
     """The drained servers that still had clients at the end. This is not stored."""
+    result_reasons: list[str] = msgspec.field(default_factory=list)
+    result_notes: list[str] = msgspec.field(default_factory=list)
+    """Both as in `RunbookResult`. Only the message of the end stores them."""
+    missed_members: set[str] = msgspec.field(default_factory=set)
+    """Those that a selector has left out, because they were not available."""
+    failed_servers: dict[str, str] = msgspec.field(default_factory=dict)
+    """The servers that have failed their trial, each with the key of the stage that had returned it."""
+    state_by_machine: Mapping[str, str] = msgspec.field(default_factory=dict)
+    """What was true of each machine when a rollback has last ended or stopped."""
     drill_summaries: list[str] = msgspec.field(default_factory=list)
     """The results of the stages with `measure`."""
     outcome: str = ""
@@ -112,6 +124,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
         match event:
             case events.StageMeasured():
                 self.drill_summaries.append(event.message or "")
+            case events.ServerFailed():
+                self.failed_servers[event.target] = event.stage
             case events.StageEvent():
                 self._apply_stage_event(event, at)
             case events.RollbackStarted():
@@ -124,7 +138,10 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                 if event.former_owner:
                     self.former_operators.add(event.former_owner)
         self.changed_nodes.update(event.changed_nodes or ())
+        if isinstance(event, events.RunbookFinished):
+            self.state_by_machine = event.state_by_machine or {}
         if event.is_compared:
+            self.first_cluster_state = self.first_cluster_state or event.cluster_state or {}
             self.last_cluster_state = event.cluster_state or {}
             self.changed_nodes = set()
 
@@ -133,6 +150,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
             case events.TargetsChosen():
                 self.targets[event.stage] = event.targets
                 self.nodes_by_machine |= event.nodes or {}
+                self.missed_members.update(event.missed_members or ())
                 self.old_fingerprints = (event.fingerprints or {}) | self.old_fingerprints
                 self.certificate_paths |= event.certificate_paths or {}
             case events.StageReached():
@@ -145,10 +163,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                     target = event.stage.partition("/")[2].removesuffix("/1")
                     self.boot_ids |= dict.fromkeys((target, *self.nodes_by_machine.get(target, ())), event.boot_id)
             case events.ChangeStarted():
-                self.action_run_ids.pop((event.stage, event.target), None)  # keeps the order in which they ran
-                self.action_run_ids[event.stage, event.target] = event.run_id
-                self.reversals.setdefault((event.stage, event.target), _decode_reversal(event.reversal))
-                self.changed_at_by_target[event.target] = at
+                self._apply_change(event, at)
             case events.StageRepeated():
                 self.action_run_ids.pop((event.stage, event.target), None)
                 for key in event.stages:
@@ -158,6 +173,14 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                 self.warned_stages.discard(event.stage)
                 if event.has_warning:
                     self.warned_stages.add(event.stage)
+
+    def _apply_change(self, event: events.ChangeStarted, at: datetime) -> None:
+        self.action_run_ids.pop((event.stage, event.target), None)  # keeps the order in which they ran
+        self.action_run_ids[event.stage, event.target] = event.run_id
+        self.reversals.setdefault((event.stage, event.target), _decode_reversal(event.reversal))
+        self.changed_at_by_target[event.target] = at
+        if get_rolled_back_key(event.stage) == event.stage:  # a later stage decides what becomes of it
+            self.failed_servers.pop(event.target, None)
 
     @property
     def is_resumable(self) -> bool:

@@ -4,8 +4,6 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from msgspec.structs import replace
-
 from console.base.values.outcome import Outcome
 from console.base.values.text import clean
 from console.base.values.times import format_time
@@ -17,6 +15,7 @@ from console.change.runbook.measurements import (
     decode_cluster_state,
     describe_requests,
     describe_write_outages,
+    list_cluster_states,
 )
 from console.change.runbook.progress import decode_runbook, get_runbook_run
 from console.change.runbook.report_model import (
@@ -36,6 +35,7 @@ EVENT_LABELS: dict[type[events.JournalEvent], str] = {
     events.RunbookResumed: "resumed by",
     events.StageMeasured: "measured",
     events.StageProblem: "problem",
+    events.ServerFailed: "returned server fails",
     events.ProblemAnswered: "answer",
     events.QuestionAnswered: "answer",
     events.OutsideChangeNoticed: "changed meanwhile",
@@ -73,11 +73,12 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
     end = next((r for r in reversed(own) if isinstance(r.event, events.RunbookFinished | events.RunbookResumed)), last)
     finish = end.event if isinstance(end.event, events.RunbookFinished) else None
     between = [record for record in records if first.seq <= record.seq <= last.seq]
-    states = list(_list_cluster_states(own))
+    states = list(list_cluster_states(own))
     stages = tuple(_group_stages(runbook, own, between))
     ended_sessions = (text for stage in stages for change in stage.changes for text in change.ended_sessions)
     parameters = ", ".join(f"{_clean(name)} = {_clean(value)}" for name, value in start.values.items())
     ended = f"ended {format_time(end.at)}; duration {format_period(first.at, end.at)}" if finish else "unfinished"
+    state_by_machine = (finish.state_by_machine if finish else None) or {}
     facts = (
         ("purpose", _clean(runbook.table.purpose) if runbook else "unknown: this version cannot read the runbook"),
         ("runbook", f"{_clean(start.name)}, run {_clean(id)}"),
@@ -87,6 +88,7 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
         *([("parameters", parameters)] if parameters else []),
         ("time", f"started {format_time(first.at)}; {ended}"),
         *_list_interruptions(own),
+        *((f"machine {_clean(name)}", _clean(state)) for name, state in state_by_machine.items()),
         ("requests", describe_requests(states, ended_sessions)),
         ("writes", describe_write_outages(states)),
         *(("drill", _clean(r.event.message or "")) for r in own if isinstance(r.event, events.StageMeasured)),
@@ -116,15 +118,6 @@ def _read_runbook(start: events.RunbookBegan) -> Runbook | None:
 def _read_cluster_state(record: Record) -> ClusterState | None:
     event = record.event
     return decode_cluster_state(event.cluster_state) if isinstance(event, events.RunbookJournalEvent) else None
-
-
-def _list_cluster_states(own: Iterable[Record]) -> Iterator[ClusterState]:
-    is_after_resume = False
-    for record in own:
-        is_after_resume |= isinstance(record.event, events.RunbookResumed | events.RunbookTakenOver)
-        if state := _read_cluster_state(record):
-            yield replace(state, is_after_resume=is_after_resume)
-            is_after_resume = False
 
 
 def _get_stage(record: Record) -> str:

@@ -6,28 +6,38 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
+from console.base.values.outcome import Outcome
 from console.change.actions.nodes import run_command
-from console.change.journal import Record, find_run
+from console.change.journal import Record, RunState, find_run
 from console.change.journal.stage_numbers import describe_stage_key, get_rolled_back_key
 from console.change.operations.pools.skipped_balancers import drop_balancers
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
+from console.change.runbook.client_use import follows_downtime_rollback
 from console.change.runbook.commands import list_command_runs
 from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, find_host
 from console.change.runbook.operator import StageTask, find_task
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title
-from console.change.runbook.tables import StageTable
+from console.change.runbook.tables import PLACEHOLDER_PATTERN, StageTable
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, Step
 from console.change.values.proof import Proof
 from console.cluster.routing.balancer_clients import may_get_clients
-from console.cluster.snapshot import Health, ServiceState, Snapshot
+from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.machines import get_machine_name
 
 MANUAL_KEY = "manual"
 DOUBT_TITLE = "clients may have written"
 DOUBT_KEY = "unknown clients"
-"""It has a space, so that it cannot be the name of a target."""
+"""It has a space, so that it cannot be the name of a target. So have the following ones."""
+FAILING_SERVER_KEY = "failing server out"
+HEALTHY_NODE_KEY = "healthy node back"
+RESTORED_SERVER_KEY = "restored server back"
+REPEAT_KEY = "repeat for"
+RELOADING_ACTIONS = ("reload", "rotate-certificates")
+"""Like a restart, they only make a process load its files."""
 
 
 class PendingRollback(Immutable, kw_only=True):
@@ -42,6 +52,33 @@ class PendingRollback(Immutable, kw_only=True):
     """The interrupted run to roll back; empty: the task needs a new plan."""
     is_work: bool = False
     """It reverses a manual task or a command, whose result clients may have used."""
+    loads_files: bool = False
+    """Its stage has made a process load the files of earlier work, so it comes after the rollback of that work."""
+    nodes: tuple[str, ...] = ()
+    """Those that its stage has changed; none: the stage does not say."""
+    leftover: str = ""
+    """What is not as before unless the task has run; empty if nothing is."""
+    is_leftover_certain: bool = True
+
+    @property
+    def returns_node(self) -> bool:
+        """Whether its task gives a node clients again."""
+        if self.task is None or not self.task.stage.action:
+            return False
+        effect = find_action(self.task.stage.action).effect
+        if self.run_id:
+            return effect.takes_out_of_service or effect.is_temporary
+        return effect.returns_to_service
+
+    def is_settled(self, progress: RunbookProgress) -> bool:
+        """Whether nothing is left of its stage. A task is omitted only if it has nothing to do."""
+        outcome = progress.stage_outcomes.get(self.task.key) if self.task else None
+        return not self.leftover or outcome in ("done", "left out")
+
+    def concerns(self, other: PendingRollback, snapshot: Snapshot) -> bool:
+        """Whether both may be about the same machine."""
+        own, others = ({get_machine_name(snapshot.nodes, name) for name in each.nodes} for each in (self, other))
+        return not (own and others and own.isdisjoint(others))
 
 
 def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> tuple[str, ...]:
@@ -108,33 +145,185 @@ def _list_withdrawn_balancers(progress: RunbookProgress, snapshot: Snapshot) -> 
     return [b.name for b in changed if b.health is not Health.UP or not may_get_clients(snapshot, b.name)]
 
 
-def list_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
-    """The changes and manual tasks of a run and how to roll each back, newest first."""
+def list_rollbacks(progress: RunbookProgress, records: Sequence[Record], snapshot: Snapshot) -> list[PendingRollback]:
+    """The changes, commands and manual tasks of a run and how to roll each back, newest first.
+
+    A stage that only makes a process load its files, such as a restart, is repeated after these are restored.
+    """
     order = {key: index for index, key in enumerate(progress.reached_stages)}
     changes = list(_list_change_rollbacks(progress, records))
-    for manual in _list_work_rollbacks(progress, records):
-        while changes and order.get(changes[0].key, 0) > order[manual.key]:
-            yield changes.pop(0)
-        yield manual
-    yield from changes
+    works = [*_list_work_rollbacks(progress, records, snapshot), *_list_repeated_actions(progress, records)]
+    rollbacks = []
+    for work in sorted(works, key=lambda work: order.get(work.key, 0), reverse=True):
+        while changes and order.get(changes[0].key, 0) > order.get(work.key, 0):
+            rollbacks.append(changes.pop(0))
+        rollbacks.append(work)
+    ordered = _move_repeats_after_restores([*rollbacks, *changes], snapshot)
+    return [*ordered, *_list_returns_of_failed_servers(progress, ordered, snapshot)]
 
 
-def _list_work_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
+def _move_repeats_after_restores(rollbacks: Sequence[PendingRollback], snapshot: Snapshot) -> list[PendingRollback]:
+    """Each repeat follows the last rollback of earlier work on its machine. Without such work, it is not needed."""
+    ordered: list[PendingRollback] = []
+    for rollback in reversed(rollbacks):  # in the order of the run, to be reversed at the end
+        index = _find_first_work(ordered, rollback, snapshot) if rollback.loads_files else None
+        if index is not None:
+            while index and ordered[index - 1].loads_files:  # repeats keep their own order
+                index -= 1
+            ordered.insert(index, rollback)
+        elif rollback.run_id or not rollback.loads_files:
+            ordered.append(rollback)
+        elif rollback.task and rollback.task.stage.command:  # it reverses itself, as far as the runbook says
+            ordered.append(replace(rollback, loads_files=False, is_work=True))
+    return ordered[::-1]
+
+
+def _find_first_work(earlier: Sequence[PendingRollback], repeat: PendingRollback, snapshot: Snapshot) -> int | None:
+    """The index of the oldest work on its machine; if there is any since that was taken out, then of that work."""
+    own = [index for index, other in enumerate(earlier) if other.concerns(repeat, snapshot)]
+    works = [index for index in own if earlier[index].is_work]
+    taken_out = min((index for index in own if earlier[index].returns_node), default=0)
+    return next((index for index in works if index >= taken_out), min(works, default=None))
+
+
+def _list_returns_of_failed_servers(
+    progress: RunbookProgress, rollbacks: Sequence[PendingRollback], snapshot: Snapshot
+) -> Iterator[PendingRollback]:
+    """For those that have left after a failed trial, if work on them is reversed and no other rollback returns them."""
+    for name, key in progress.failed_servers.items():
+        task = make_action_task(key, ReverseAction(action="ready", target=name), RESTORED_SERVER_KEY)
+        leftover = f"{name} stays out of service"
+        own = PendingRollback(key=key, description=f"ready {name}", task=task, nodes=(name,), leftover=leftover)
+        is_returned = any(other.returns_node and name in other.nodes for other in rollbacks)
+        if not is_returned and any(other.is_work and other.concerns(own, snapshot) for other in rollbacks):
+            yield own
+
+
+def _list_work_rollbacks(
+    progress: RunbookProgress, records: Sequence[Record], snapshot: Snapshot
+) -> Iterator[PendingRollback]:
     """Of manual tasks and commands. One that was only begun counts too, because it may have failed halfway."""
-    started = {key for key, _ in list_command_runs(progress, records)}
-    for key in reversed(progress.reached_stages):
+    started = [(key, run) for key, run in list_command_runs(progress, records) if run.has_sent_changes]
+    for key in progress.reached_stages:
         task = find_task(progress, key)
         outcome = progress.stage_outcomes.get(key)
         if task is None or outcome == "left out" or task.stage.read_only:
             continue
-        if task.stage.command and key not in started and outcome != "done":
+        runs = [run for stage, run in started if stage == key]
+        if task.stage.runs_command and not runs and outcome != "done":
             continue
-        title = get_stage_title(progress.runbook, key)
-        if task.stage.rollback:
-            reverse = replace(task, key=f"back/{key}/{MANUAL_KEY}", stage=_reverse_stage(task.stage))
-            yield PendingRollback(key=key, description=f"roll back '{title}'", task=reverse, is_work=True)
-        elif task.stage.command:
-            yield PendingRollback(key=key, description=f"'{title}' has no rollback", task=None)
+        nodes = tuple(run.target for run in runs if run.target != snapshot.cluster) or _list_named_nodes(task, snapshot)
+        is_done = outcome == "done" or any(run.outcome is Outcome.DONE for run in runs)
+        if rollback := _make_work_rollback(progress, task, nodes, is_done=is_done):
+            yield rollback
+
+
+def _list_named_nodes(task: StageTask, snapshot: Snapshot) -> tuple[str, ...]:
+    """The nodes of work that the operator does: its target, or those that its fields name."""
+    named = (str(task.values.get(name, "")) for name in PLACEHOLDER_PATTERN.findall(task.stage.manual))
+    return task.nodes or tuple(
+        name for name in (*named, task.fill_placeholders(task.stage.on)) if snapshot.find_node(name)
+    )
+
+
+def _make_work_rollback(
+    progress: RunbookProgress, task: StageTask, nodes: tuple[str, ...], *, is_done: bool
+) -> PendingRollback | None:
+    """None for a stage that is no work, and for a manual task that the operator has not done."""
+    stage = task.stage
+    title = get_stage_title(progress.runbook, task.key)
+    leftover = f"'{stage.name}' has no rollback"
+    impossible = PendingRollback(
+        key=task.key,
+        description=f"'{title}' has no rollback",
+        task=None,
+        nodes=nodes,
+        leftover=leftover,
+        is_leftover_certain=is_done and stage.runs_command,
+    )
+    if stage.reboot:
+        return replace(impossible, loads_files=True, leftover="it was rebooted before its files were restored")
+    if not stage.rollback:
+        is_reversed_with_downtime = bool(stage.manual) and follows_downtime_rollback(progress, task.key)
+        return impossible if stage.command or (stage.manual and is_done and not is_reversed_with_downtime) else None
+    reverse = replace(task, key=f"back/{task.key}/{MANUAL_KEY}", stage=_reverse_stage(stage))
+    if stage.rollback == stage.command:
+        leftover = f"'{stage.name}' was not repeated on the restored files"
+        return replace(impossible, description=f"repeat '{title}'", task=reverse, loads_files=True, leftover=leftover)
+    leftover = f"'{stage.name}' is not rolled back"
+    return replace(impossible, description=f"roll back '{title}'", task=reverse, is_work=True, leftover=leftover)
+
+
+def _list_repeated_actions(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
+    """The newest action of each node that has made its process load its files, also if that action has failed."""
+    newest: dict[str, tuple[str, str]] = {}
+    for (key, target), id in progress.action_run_ids.items():
+        run = find_run(records, id)
+        if run is None or get_rolled_back_key(key) != key or not (run.has_sent_changes and _loads_files(run)):
+            continue
+        was_undone_by_rollback = progress.stage_outcomes.get(f"back/{key}/{target}") == "done"
+        if run.outcome.is_final and not (run.outcome is Outcome.ROLLED_BACK and was_undone_by_rollback):
+            newest[target] = key, run.action if run.action in RELOADING_ACTIONS else "restart"
+    for target, (key, action) in newest.items():
+        yield PendingRollback(
+            key=key,
+            description=f"{action} {target} again",
+            task=make_action_task(key, ReverseAction(action=action, target=target), f"{REPEAT_KEY} {target}"),
+            nodes=(target,),
+            loads_files=True,
+            leftover=f"{target} still runs what the run has installed",
+        )
+
+
+def _loads_files(run: RunState) -> bool:
+    return run.effect in (Effect.START, Effect.RESTART) or run.action in RELOADING_ACTIONS
+
+
+def has_failed_clients(progress: RunbookProgress, snapshot: Snapshot, name: str) -> bool:
+    """Whether this server was taken out because it failed: by the runbook, or by the guard of one of its changes."""
+    hold = snapshot.find_hold(name)
+    return name in progress.failed_servers or bool(hold and hold.fault)
+
+
+def explain_kept_out_server(
+    progress: RunbookProgress, rollback: PendingRollback, earlier: Sequence[PendingRollback], snapshot: Snapshot
+) -> str | None:
+    """Why this rollback must not return its server; None if it may. `earlier` are the rollbacks before it.
+
+    A server that is not as before stays out if it has failed, or if only a part of the work on it is reversed.
+    """
+    server = snapshot.find_app_server(rollback.nodes[0]) if rollback.returns_node else None
+    if server is None or server.admin_states == {Admin.READY}:
+        return None
+    name = server.name
+    own = [other for other in earlier if other.nodes and other.concerns(rollback, snapshot)]
+    open_indexes = [index for index, other in enumerate(own) if not other.is_settled(progress)]
+    if not open_indexes:
+        return None
+    first_open = own[open_indexes[0]]
+    is_restored = [other.is_work and other.is_settled(progress) for other in own]
+    has_newer_process = any(
+        any(is_restored[:index] if own[index].loads_files else is_restored[index:]) for index in open_indexes
+    )
+    if not (has_newer_process or has_failed_clients(progress, snapshot, name)):
+        return None
+    way_on = f"Restore it, and then run `watchkeeper run ready {name}`"
+    return f"{name} stays out of service, because {first_open.leftover}. {way_on}"
+
+
+def explain_needless_repeat(
+    progress: RunbookProgress, rollback: PendingRollback, earlier: Sequence[PendingRollback], snapshot: Snapshot
+) -> str | None:
+    """Why a stage that loads files is not repeated; None if it is, and for other rollbacks."""
+    if rollback.run_id or not rollback.loads_files or rollback.task is None:
+        return None
+    restores = (other for other in earlier if other.is_work and other.concerns(rollback, snapshot))
+    if not any(other.is_settled(progress) for other in restores):
+        return "nothing was restored that it could load"
+    node = snapshot.find_node(rollback.task.target) if rollback.task.stage.action else None
+    if node and node.service_state is ServiceState.STOPPED:
+        return f"the service of {node.name} is stopped"
+    return None
 
 
 def _reverse_stage(stage: StageTable) -> StageTable:
@@ -162,45 +351,63 @@ def describe_rollback_key(key: str) -> str:
     target = key.rpartition("/")[2]
     if target == DOUBT_KEY:
         return DOUBT_TITLE
+    if target in (FAILING_SERVER_KEY, HEALTHY_NODE_KEY, RESTORED_SERVER_KEY):
+        return target
+    if target.startswith(f"{REPEAT_KEY} "):
+        return f"repeat stage {number} for {target.removeprefix(f'{REPEAT_KEY} ')}"
     if target == MANUAL_KEY:
         target = inner[0] if inner else ""
     return f"roll back stage {number}" + (f" for {target}" if target else "")
 
 
 def _list_change_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
-    first: dict[tuple[str, str], tuple[str, str, str]] = {}
+    """Of the actions. A rollback restores the state before the first change of each aspect."""
+    first: dict[tuple[str, str], tuple[str, RunState]] = {}
     for (key, target), id in progress.action_run_ids.items():
         run = find_run(records, id)
         if run is None or run.action == run_command.NAME:  # it never started, or has a rollback of its own
             continue
-        if run.outcome.is_completed:
-            # A rollback restores the state before the first change of each aspect.
+        is_own_stage = get_rolled_back_key(key) == key
+        if is_own_stage and run.outcome is Outcome.DONE:
             aspect = f"{find_action(run.action).tier} {run.effect.changed_property or run.action}"
-            first.setdefault((target, aspect), (key, run.action, ""))
-        elif not run.outcome.is_final:
-            first[target, f"run {id}"] = (key, run.action, id)
-    for (target, _), (key, action, id) in reversed(first.items()):
-        reversal = progress.reversals.get((key, target))
-        if id:
-            task = _make_task(progress, key, ReverseAction(action=action, target=target))
-            yield PendingRollback(key=key, description=f"roll back run {id}", task=task, run_id=id)
-        elif reversal is None:
-            yield PendingRollback(
-                key=key, description=f"{action} {target} ({describe_stage_key(key)}) cannot be rolled back", task=None
-            )
-        else:
-            yield PendingRollback(key=key, description=str(reversal), task=_make_task(progress, key, reversal))
+            first.setdefault((target, aspect), (key, run))
+        elif is_own_stage and (not run.outcome.is_final or run.outcome is Outcome.CLOSED):
+            first[target, f"run {id}"] = (key, run)
+    for (target, _), (key, run) in reversed(first.items()):
+        yield _make_change_rollback(progress, key, target, run)
+
+
+def _make_change_rollback(progress: RunbookProgress, key: str, target: str, run: RunState) -> PendingRollback:
+    change = f"{run.action} {target}"
+    impossible = PendingRollback(
+        key=key,
+        description=f"{change} ({describe_stage_key(key)}) cannot be rolled back",
+        task=None,
+        nodes=(target,),
+        leftover=f"`{change}` is not rolled back",
+        is_leftover_certain=run.outcome is Outcome.DONE,
+    )
+    if not run.outcome.is_final:
+        task = _make_task(progress, key, ReverseAction(action=run.action, target=target))
+        description = f"roll back run {run.run_id}"
+        return replace(impossible, description=description, task=task, run_id=run.run_id, loads_files=_loads_files(run))
+    if run.outcome is Outcome.CLOSED:
+        return impossible if run.has_sent_changes else replace(impossible, leftover="")
+    if reversal := progress.reversals.get((key, target)):
+        return replace(impossible, description=str(reversal), task=_make_task(progress, key, reversal))
+    return replace(impossible, leftover="") if run.action in ("restart", *RELOADING_ACTIONS) else impossible
 
 
 def _make_task(progress: RunbookProgress, key: str, reversal: ReverseAction) -> StageTask:
     """The consent to a downtime does not cover a rollback that takes a server out."""
     position = find_stage_position(progress.runbook, key)
     is_in_downtime = position is not None and position.stage.downtime
-    stage = StageTable(
-        name=reversal.action,
-        action=reversal.action,
-        on=reversal.target,
-        parameters=dict(reversal.parameters),
-        downtime=is_in_downtime and find_action(reversal.action).effect.returns_to_service,
-    )
-    return StageTask(key=f"back/{key}/{reversal.target}", stage=stage, target=reversal.target, values={})
+    task = make_action_task(key, reversal, reversal.target)
+    returns_node = find_action(reversal.action).effect.returns_to_service
+    return replace(task, stage=replace(task.stage, downtime=is_in_downtime and returns_node))
+
+
+def make_action_task(key: str, action: ReverseAction, purpose: str) -> StageTask:
+    """A task that reverses or repeats the stage with this key. `purpose` ends its own key."""
+    stage = StageTable(name=action.action, action=action.action, on=action.target, parameters=dict(action.parameters))
+    return StageTask(key=f"back/{key}/{purpose}", stage=stage, target=action.target, values={})

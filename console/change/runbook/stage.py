@@ -1,7 +1,8 @@
 """Runs one stage: compares the cluster with its last state, then plans, confirms, runs and verifies the change."""
 
 import secrets
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from math import inf
 from typing import Final
@@ -42,6 +43,7 @@ from console.change.runbook.error import (
     RunStopped,
     StageError,
 )
+from console.change.runbook.failed_trial import TrialRepair
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
     DEFAULT_CHOICES,
@@ -69,6 +71,8 @@ from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.tables import PLACEHOLDER_PATTERN, StageTable
 from console.change.runbook.target import check_condition, describe_target
+from console.change.runbook.tiers import explain_absent_tier
+from console.change.runbook.trial import ServerTrials
 from console.change.runbook.work_conditions import list_work_questions
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.replication.quorum import measure_quorum
@@ -97,6 +101,9 @@ class StageRunner:
         """The operator accepts the present state, once."""
         self.confirmed_dry_run: Sequence[DryRunStage] = ()
         self.read_ahead = ReadAhead(context.session)
+        self.trials = ServerTrials(context)
+        self.trial_repair = TrialRepair(context, self.trials)
+        self.is_waiting_for_person = False
         self.command_folders = CommandFolders(context)
         self._has_typed_consent = False
         self._reported_run_ids: set[str] = set()
@@ -112,6 +119,8 @@ class StageRunner:
         await self._session.poller.inspect(*questions, *list_start_questions(begun))
         await self._inspect(task, task.stage.unless)
         plans_change = bool(task.stage.planned_action) and not has_begun
+        if not has_begun:
+            await self._check_trials(task)
         snapshot, postponed = await self._compare(task) if plans_change else (await self._read_before(task), ())
         compares = (plans_change and not postponed) or not progress.last_cluster_state
         reached = events.StageReached(
@@ -137,6 +146,48 @@ class StageRunner:
             task = convert_to_manual_task(task, snapshot, progress)
         async for event in self._do_work(task, undo_id):
             yield event
+
+    async def _check_trials(self, task: StageTask) -> None:
+        """Raises StageError if a server on trial has failed, or has not served before a stage that may take a node out.
+
+        A rollback, a return and a repair of the replica set are never held back, because each may be the cure.
+        """
+        stage = task.stage
+        action = find_action(stage.planned_action) if stage.planned_action else None
+        await self.trial_repair.wait_until_idle()
+        if self._progress.is_rolling_back or (action and (action.effect.adds_traffic or action.repairs_replica_set)):
+            return
+        self.trials.raise_if_failed()
+        is_work = action is not None or bool(stage.manual and task.target)
+        if is_work and not (stage.read_only or stage.downtime):
+            await self.trials.check_before(task, lambda: self.cancelled, is_accepted=self.state_accepted)
+
+    def _is_repair(self, plan: Plan, undo_id: str) -> bool:
+        """Whether failing requests must not stop this change: it takes no capacity away, and may end their cause."""
+        if not self._progress.is_rolling_back:
+            return plan.effect.returns_to_service and bool(self.trials.failures)
+        server = self._session.snapshot.find_server_of_service(plan.target)
+        is_no_capacity = server is not None and not server.is_serving
+        returns_node = plan.effect.takes_out_of_service if undo_id else plan.effect.returns_to_service
+        return is_no_capacity or returns_node or plan.action == run_command.NAME
+
+    def interrupt_for_failed_trial(self) -> None:
+        """Stop a change that is taking a node out, as long as it has not stopped the service of that node."""
+        run = self.current_run
+        if run is None or self._progress.is_rolling_back:
+            return
+        takes_node_out = run.plan.effect.takes_out_of_service or run.plan.effect.is_temporary
+        if takes_node_out and not any(step.op.stopped_service for step in run.plan.steps[: run.step]):
+            run.stop("the failure of a returned server")
+
+    @contextmanager
+    def wait_for_person(self) -> Iterator[None]:
+        """During this block, the run sends no change of its own."""
+        self.is_waiting_for_person = True
+        try:
+            yield
+        finally:
+            self.is_waiting_for_person = False
 
     async def _do_work(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run a stage that is needed. Raises StageError, RunStopped or RollbackRequested."""
@@ -212,7 +263,8 @@ class StageRunner:
         """Why the stage is left out; empty if it is not."""
         if task.stage.unless and (check := check_condition(task.stage.unless, snapshot, task, self._progress)).ok:
             return f"{check.name}: {check.actual}"
-        return task.explain_missing_role(snapshot)
+        absence = explain_absent_tier(snapshot, task.stage, task.fill_placeholders(task.stage.on))
+        return absence or task.explain_missing_role(snapshot)
 
     async def _compare(self, task: StageTask) -> tuple[Snapshot, tuple[str, ...]]:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted.
@@ -253,6 +305,7 @@ class StageRunner:
     async def _compare_after_answer(self, task: StageTask, answer: Answer) -> None:
         """Compare the cluster again, because a confirmation or an approval may have taken hours. Raises StageError."""
         has_waited = task.stage.approval or not answer.is_given_in_advance
+        await self._check_trials(task)
         if has_waited or self._list_worse(task, self._session.snapshot):
             await self._compare(task)
         if self.cancelled:
@@ -276,9 +329,10 @@ class StageRunner:
             stage.fill_timeout_s(task.values) if stage.wait else recovery_s,
             holds=lambda check: not check.is_blocking,
             stable_for_s=stage.steady_s,
-            stop=lambda _: self.cancelled,
+            stop=lambda _: self.cancelled or self.trials.failures,
             interval_s=POLL_INTERVAL_S,
         )
+        self.trials.raise_if_failed()
         if check.is_blocking or (self.cancelled and stage.steady_s):
             raise StageError(describe_blocking_checks([check]))
         return check
@@ -295,7 +349,8 @@ class StageRunner:
         if task.stage.asks_for_downtime:
             question = replace(question, name_to_type=self._session.snapshot.cluster, choices=(CONTINUE_CHOICE, "stop"))
         watch = OutsideChangeWatcher(self._context, task, own_nodes)
-        answer = _raise_if_ended(task, await watch.ask_and_report_changes(question))
+        with self.wait_for_person():
+            answer = _raise_if_ended(task, await watch.ask_and_report_changes(question))
         if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
             raise ClusterChangedWhileAsking("the cluster has changed while the question was open: ", conflicts)
         if task.stage.asks_for_downtime:
@@ -351,7 +406,7 @@ class StageRunner:
             lease_warning = self._warn_of_missing_lease(plan, resume_id)
             needs_answer = resume_id or task.stage.without_lease or lease_warning
             if not needs_answer and (confirmation := self._confirm_unasked(task, plan)):
-                async for event in self._follow_change(task, target, self._session.start(plan, confirmation)):
+                async for event in self._follow_change(task, target, self._start(plan, "", "", confirmation)):
                     yield event
                 return
             question = self._make_plan_question(task, target, plan, resume_id, lease_warning)
@@ -398,7 +453,8 @@ class StageRunner:
         if (worsening := explain_worsening(self.confirmed_dry_run, question)) and isinstance(operator, NoticeDisplay):
             operator.show_notice(RunbookEvent(kind="changed", task=question.task, message=worsening))
         watch = OutsideChangeWatcher(self._context, question.task)
-        return _raise_if_ended(question.task, await watch.ask_and_report_changes(question))
+        with self.wait_for_person():
+            return _raise_if_ended(question.task, await watch.ask_and_report_changes(question))
 
     def _warn_of_command(self, task: StageTask, target: str) -> str:
         """Why a person must confirm this very command or reboot; empty if nobody must."""
@@ -502,6 +558,7 @@ class StageRunner:
     ) -> AsyncIterator[RunbookEvent]:
         """Record a change that has just started, and wait for its end. Raises StageError."""
         self.current_run = run
+        self.trials.begin_change("" if task.stage.read_only else target)
         snapshot = self._session.snapshot
         reversal = encode_reversal(find_reversal(run.plan, snapshot))
         started = events.ChangeStarted(
@@ -512,6 +569,7 @@ class StageRunner:
             yield RunbookEvent(kind="event", task=task, action_event=run_event)
         outcome = await run.wait()
         self.current_run = None
+        self.trials.end_change(run.returned_server)
         if task.stage.runs_command:
             await self.command_folders.remove_recorded()
         if outcome is not Outcome.DONE or run.stopped_by_guard:
@@ -522,6 +580,7 @@ class StageRunner:
             await self._context.record(events.StageMeasured(stage=task.key, message=run.drill_summary))
 
     def _start(self, plan: Plan, resume_id: str, undo_id: str, confirmation: Confirmation) -> Run:
+        confirmation = replace(confirmation, is_repair=self._is_repair(plan, undo_id))
         if undo_id:
             return self._session.undo(undo_id, confirmation, plan)
         if resume_id:
@@ -574,7 +633,8 @@ class StageRunner:
         message = f"waiting for another operator to run `watchkeeper runbook approve {id}`"
         yield RunbookEvent(kind="approval", task=task, message=message)
         await self._context.record(events.ApprovalRequested(stage=task.key, message=title))
-        approver = await request_approval(store, f"{id}/{task.key}", title, reason, lambda: self.cancelled)
+        with self.wait_for_person():
+            approver = await request_approval(store, f"{id}/{task.key}", title, reason, lambda: self.cancelled)
         await self._context.record(events.StageApproved(stage=task.key, approver=approver))
         yield RunbookEvent(kind="approval", task=task, message=f"approved by {approver}")
 

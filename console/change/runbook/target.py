@@ -21,6 +21,7 @@ from console.change.runbook.conditions import (
 from console.change.runbook.downtime import list_downtime_facts
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.tiers import check_tier_is_read
 from console.change.runbook.work_conditions import check_series, check_url
 from console.change.values.listing import format_limited_names
 from console.change.values.plan import Check
@@ -34,7 +35,7 @@ def check_condition(
 ) -> Check:
     """The result of a condition, for the target of this stage."""
     if condition in CONDITIONS:
-        return CONDITIONS[condition](snapshot)
+        return check_tier_is_read(snapshot, condition, CONDITIONS[condition](snapshot))
     if condition == URL_CONDITION:
         return check_url(snapshot, task)
     if condition == SAME_SERIES_CONDITION:

@@ -14,12 +14,10 @@ from console.base.values.text import clean, join_names
 from console.change.engine.run import Confirmation
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.runbook import Runbook
-from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.context import require_journal
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, RunbookEvent, StageQuestion
 from console.change.runbook.progress import has_changed_something
-from console.change.values.client_impact import read_service
 from console.cli.commands.change import (
     EXIT_CODES,
     EXIT_NEEDS_MANUAL_CHECK,
@@ -188,7 +186,7 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
     `purpose` is the outcome for which the command was given.
     """
     printed_output: Sequence[str] = ()
-    clients = ClientTally(read_service(session.snapshot))
+    clients = run.begin_tally()
     async with aclosing(run.execute()) as events:
         with stop_on_signals(run.stop):
             async for event in events:

@@ -93,7 +93,7 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
 
 
 def draw_clients_so_far(driver: RunbookDriver, width: int) -> list[Content]:
-    """What clients have got up to the newest stage; nothing before the first change."""
+    """What clients have got until now; nothing before the first change."""
     has_changes = driver.run is not None and driver.is_active and driver.run.progress.action_run_ids
     summary = driver.client_summary if has_changes else ""
     return [BLANK_LINE, draw_paragraph(" ", f"So far: {summary}.", width, styles.MUTED)] if summary else []
@@ -192,12 +192,15 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
         Outcome.INCOMPLETE: Cell(" ▲ INCOMPLETE ", styles.WARNING),
         Outcome.ROLLED_BACK: Cell(" ○ ROLLED BACK ", styles.INACTIVE),
     }.get(progress.result, Cell(" ▲ UNFINISHED ", styles.WARNING))
+    if progress.is_rolling_back and progress.result is Outcome.INCOMPLETE:
+        status = Cell(" ▲ ROLLBACK INCOMPLETE ", styles.WARNING)
     duration = format_measured_duration(driver.elapsed_s) + (" since it was resumed" if driver.is_resumed else "")
     clients = driver.client_summary or "no requests were counted"
     warnings = _list_recent_notices(driver)
     if progress.is_finished:
-        notes = progress.drill_summaries
-        warnings += progress.client_notes
+        notes = [*progress.drill_summaries, *(f"{note}." for note in progress.result_notes)]
+        others = (warning for warning in warnings if warning not in progress.result_notes)
+        warnings = [*(f"{reason}." for reason in progress.result_reasons), *others, *progress.client_notes]
         if skipped := list(progress.stage_outcomes.values()).count("skipped"):
             warnings.append(f"You have skipped {pluralize(skipped, 'stage')}.")
         hint = "Report: " + shell.format_command("runbook", "report", progress.id, "--html")

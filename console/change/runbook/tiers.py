@@ -1,0 +1,186 @@
+"""Whether a tier is unread, absent or present, and what that means for the stages of a runbook.
+
+1. An unread tier stops the run, because an empty or short list of its nodes is no fact.
+2. An absent tier has been read, and has no node. Its stages and checks are omitted.
+3. In a present tier, a selector without targets stops the run, unless the operator has limited it to other nodes.
+4. A run is not done if none of its selectors has found a target, or if one has left out a member that is down.
+
+Example: lb1 does not answer, so no server is known to be in a backend. `each app server` stops the run by rule 1.
+"""
+
+from enum import Enum, auto
+from typing import Literal
+
+from msgspec.structs import replace
+
+from console.base.values.immutable import Immutable
+from console.base.values.text import inflect, join_names
+from console.change.runbook.certificates import TLS_SELECTORS
+from console.change.runbook.machines import MACHINE_SELECTOR
+from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.selectors import (
+    ALL_NODES_KEYWORD,
+    SELECTORS,
+    list_unavailable_nodes,
+    select_nodes,
+)
+from console.change.runbook.stage_keys import list_stages
+from console.change.runbook.tables import StageTable, fill_placeholders
+from console.change.values.plan import Check
+from console.cluster.snapshot import Balancer, Health, Member, Snapshot
+
+TierName = Literal["servers", "members", "balancers"]
+
+MEMBER_SELECTORS = ("each secondary", "each member", "each member or arbiter")
+TIERS_BY_SELECTOR: dict[str, tuple[TierName, ...]] = {
+    **dict.fromkeys((*MEMBER_SELECTORS, "primary", "each spare member"), ("members",)),
+    **dict.fromkeys(("each app server", "each spare app server"), ("servers",)),
+    **dict.fromkeys(TLS_SELECTORS, ("servers",)),
+    "each balancer": ("balancers",),
+    MACHINE_SELECTOR: ("servers", "members"),
+}
+TIER_BY_CONDITION: dict[str, TierName] = {
+    "every app server serves": "servers",
+    "every remaining app server serves": "servers",
+    "one app server can fail": "servers",
+    "an app server may be lost": "servers",
+    "every app server would start": "servers",
+    "the app servers have the same files": "servers",
+    "the app servers are idle": "servers",
+    "every member replicates": "members",
+    "one primary": "members",
+    "no primary": "members",
+    "one member can fail": "members",
+    "a member may be lost": "members",
+    "writes succeed": "members",
+    "no election is pending": "members",
+    "the upgrade path is supported": "members",
+    "every member runs the version": "members",
+    "every balancer answers": "balancers",
+}
+UNREAD_FIX = "`watchkeeper check` shows the cause"
+
+
+class TierState(Enum):
+    """What is known about the nodes of a tier."""
+
+    UNREAD = auto()
+    ABSENT = auto()
+    PRESENT = auto()
+
+
+class TierReading(Immutable):
+    """The state of a tier, and why it is not present."""
+
+    state: TierState
+    reason: str = ""
+
+
+def read_tier(snapshot: Snapshot, tier: TierName) -> TierReading:
+    """The state of a tier. The cluster file lists the load balancers, so these are never unread."""
+    if tier == "servers":
+        return _read_servers(snapshot)
+    if tier == "members":
+        return _read_members(snapshot)
+    if snapshot.balancers:
+        return TierReading(TierState.PRESENT)
+    return TierReading(TierState.ABSENT, "the cluster has no load balancer")
+
+
+def _read_servers(snapshot: Snapshot) -> TierReading:
+    """One load balancer may be silent, if another one lists every server."""
+    silent = [balancer for balancer in snapshot.managed_balancers if balancer.health is not Health.UP]
+    are_all_listed = bool(snapshot.app_servers) and all(server.entries for server in snapshot.app_servers)
+    if silent and not are_all_listed:
+        return TierReading(TierState.UNREAD, f"the servers are unknown, because {_describe_silence(silent)}")
+    if snapshot.app_servers:
+        return TierReading(TierState.PRESENT)
+    return TierReading(TierState.ABSENT, "the cluster has no application server")
+
+
+def _read_members(snapshot: Snapshot) -> TierReading:
+    replica_set = snapshot.replica_set
+    if not replica_set.is_known:
+        return TierReading(TierState.UNREAD, "the members are unknown, because the replica set cannot be read")
+    if replica_set.members:
+        return TierReading(TierState.PRESENT)
+    return TierReading(TierState.ABSENT, "the cluster has no replica set")
+
+
+def _describe_silence(parts: list[Balancer] | list[Member]) -> str:
+    reason = f" ({parts[0].reason})" if parts[0].reason else ""
+    return f"{join_names(part.name for part in parts)} cannot be read{reason}"
+
+
+def explain_absent_tier(snapshot: Snapshot, stage: StageTable, on: str) -> str | None:
+    """Why the stage is omitted by rule 2; None if it is not. `on` is its target, with the parameters filled in."""
+    condition_tier = TIER_BY_CONDITION.get(stage.check or stage.wait)
+    if condition_tier:
+        return _explain_absence(snapshot, (condition_tier,))
+    return _explain_absence(snapshot, TIERS_BY_SELECTOR.get(stage.each or on, ()))
+
+
+def _explain_absence(snapshot: Snapshot, tiers: tuple[TierName, ...]) -> str | None:
+    readings = [read_tier(snapshot, tier) for tier in tiers]
+    if readings and all(reading.state is TierState.ABSENT for reading in readings):
+        return readings[0].reason
+    return None
+
+
+def explain_unread_tier(snapshot: Snapshot, *tiers: TierName) -> str | None:
+    """Why the first of these tiers that is unread is so; None if all have been read."""
+    readings = (read_tier(snapshot, tier) for tier in tiers)
+    return next((reading.reason for reading in readings if reading.state is TierState.UNREAD), None)
+
+
+def check_tier_is_read(snapshot: Snapshot, condition: str, check: Check) -> Check:
+    """The check of a condition; a failed one with the cause if its tier is unread, because a count would mislead."""
+    tier = TIER_BY_CONDITION.get(condition)
+    unread = explain_unread_tier(snapshot, tier) if tier else None
+    if unread is None or (tier == "members" and not check.ok and not check.is_warning_only):
+        return check  # these name the members that do not answer
+    return replace(check, ok=False, is_warning_only=False, actual=unread, fix=UNREAD_FIX)
+
+
+def find_selection_problem(snapshot: Snapshot, selector: str, only: str = "", also: str = "") -> str | None:
+    """Why the run must stop at this selector (rules 1 and 3), and the way on; None if it may continue."""
+    tiers = TIERS_BY_SELECTOR[selector]
+    is_limited = only not in ("", ALL_NODES_KEYWORD)
+    unavailable = list_unavailable_nodes(snapshot, only)
+    if is_limited and not unavailable:
+        return None
+    if unread := explain_unread_tier(snapshot, *tiers):
+        return f"{unread}. {UNREAD_FIX}"
+    if unavailable:
+        return f"{', '.join(unavailable)} is down, or no longer in the cluster"
+    if silent := [member for member in list_missed_members(snapshot, selector) if member.health is Health.UNKNOWN]:
+        return f"{_describe_silence(silent)}. {UNREAD_FIX}"
+    is_optional = selector in TLS_SELECTORS  # of these two selectors, one is always empty
+    if is_optional or _explain_absence(snapshot, tiers) or select_nodes(snapshot, selector, only, also):
+        return None
+    return f"`{selector}` finds no node. `watchkeeper status` shows the nodes and their states"
+
+
+def list_missed_members(snapshot: Snapshot, selector: str, only: str = "") -> list[Member]:
+    """The members for which this selector stands, but which it does not find in their present state."""
+    if selector not in MEMBER_SELECTORS or only not in ("", ALL_NODES_KEYWORD):
+        return []
+    found = SELECTORS["each member or arbiter"](snapshot)
+    includes_arbiters = selector == "each member or arbiter"
+    missed = (member for member in snapshot.replica_set.members if member.configured and member.name not in found)
+    return [member for member in missed if includes_arbiters or not member.arbiter]
+
+
+def describe_missed_targets(progress: RunbookProgress, snapshot: Snapshot) -> str | None:
+    """Why a run that has reached its end is not done, by rule 4; None if that rule does not apply."""
+    if names := sorted(progress.missed_members):
+        return f"Left out, because {inflect(len(names), 'it was', 'they were')} not available: {join_names(names)}"
+    if any(progress.targets.values()):
+        return None
+    values = progress.parameter_values
+    stages = list_stages(progress.runbook, values)
+    absences = [explain_absent_tier(snapshot, stage, fill_placeholders(stage.on, values)) for _, stage in stages]
+    for (_, stage), absence in zip(stages, absences, strict=True):
+        if stage.each or (absence and (stage.on or all(absences))):
+            return f"No stage had a target: {absence or f'`{stage.each}` has found none of the chosen nodes'}"
+    return None

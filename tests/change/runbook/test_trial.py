@@ -1,0 +1,174 @@
+"""A server that a runbook has returned is on trial until that runbook ends."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from console.change.runbook.execution import RunbookRun
+from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
+from console.change.runbook.report_reader import read_report
+from console.cluster.snapshot import Admin
+from plugins.memory import World
+from tests.change.engine.runs import finish, start_as_person
+from tests.change.engine.test_service_guard import send_traffic
+from tests.change.memory_session import memory_session
+from tests.change.runbook.commands import INSTALL, simulate_hosts
+from tests.change.runbook.operator import Says, begun, followed, told
+
+pytestmark = pytest.mark.virtual_time(step_s=0.25)
+
+SERVERS = ("app1", "app2", "app3")
+OUT, IN = {Admin.MAINT}, {Admin.READY}
+RESTART = '{ name = "restart", action = "restart", on = "{target}" }'
+MAINT = '{ name = "out", action = "maint", on = "{target}" }'
+READY = '{ name = "in", action = "ready", on = "{target}" }'
+WAIT = '{ name = "wait", wait = "one primary", steady_s = 30 }'
+MANUAL = '{ name = "work", manual = "Patch it." }'
+
+
+def make_runbook(*stages: str) -> str:
+    loop = f'[[stages]]\nname = "in turn"\neach = "each app server"\nstages = [{", ".join(stages)}]'
+    return f'title = "Turns"\npurpose = "A test."\n{loop}'
+
+
+def list_states(world: World) -> list[set[Admin]]:
+    return [world.get_admin_states(name) for name in SERVERS]
+
+
+class LateFault:
+    """app1 fails from the moment at which app2 leaves, until it is repaired."""
+
+    def __init__(self, world: World) -> None:
+        self.is_repaired = False
+        self._world = world
+        self._has_begun = False
+
+    def fails(self, name: str) -> bool:
+        self._has_begun |= self._world.get_admin_states("app2") != IN
+        return name == "app1" and self._has_begun and not self.is_repaired
+
+
+@pytest.mark.parametrize("stages", [(RESTART,), (MAINT, WAIT, READY)], ids=["restart", "maint"])
+async def test_after_a_late_fault_the_healthy_server_returns_and_the_failing_one_leaves(
+    tmp_path: Path, stages: tuple[str, ...]
+) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        fault = LateFault(world)
+        async with send_traffic(session, world, fault.fails, 1, 0.25):
+            run, moments = await followed(await begun(session, Says(), make_runbook(*stages)))
+            assert (run.progress.outcome, list_states(world)) == ("stopped", [OUT, IN, IN])
+            assert moments[-1].message.startswith("app1 has failed ")
+            assert "app3" not in run.progress.changed_at_by_target
+            assert session.list_unfinished_runs() == []
+
+            _, moments = await followed(await RunbookRun.resume(session, Says(), run.progress.id))
+            assert "app1 has failed its clients, and is out of service" in moments[-1].message
+            assert list_states(world) == [OUT, IN, IN]
+
+            fault.is_repaired = True
+            await finish(await start_as_person(session, "ready", "app1"))
+            operator = Says()
+            run, _ = await followed(await RunbookRun.resume(session, operator, run.progress.id))
+    assert (run.progress.outcome, list_states(world), operator.asked[0]) == ("done", [IN] * 3, "1/app2/1")
+
+
+async def test_a_server_on_which_work_has_begun_is_not_returned(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts = simulate_hosts(monkeypatch)
+    async with memory_session(tmp_path) as (session, world):
+        async with send_traffic(session, world, lambda name: name == "app1" and len(hosts.started) == 2, 1, 0.25):
+            run, moments = await followed(await begun(session, Says(), INSTALL, {"file": "app.conf"}))
+        assert (run.progress.outcome, list_states(world)) == ("stopped", [OUT, OUT, IN])
+    assert "so app1 is out of service again" in moments[-1].message
+
+
+async def test_a_failing_server_leaves_while_a_question_is_open(tmp_path: Path) -> None:
+    failing = set()
+    states = []
+
+    class Slow(Says):
+        async def answer(self, question: StageQuestion) -> Answer:
+            if question.kind == "manual" and question.task.target == "app2":
+                failing.add("app1")
+                await asyncio.sleep(30)
+                states.append(list_states(world))
+            return await super().answer(question)
+
+    async with (
+        memory_session(tmp_path) as (session, world),
+        send_traffic(session, world, failing.__contains__, 1, 0.25),
+    ):
+        run, moments = await followed(await begun(session, Slow(), make_runbook(MAINT, MANUAL, READY)))
+    assert (states, run.progress.outcome, list_states(world)) == ([[OUT, OUT, IN]], "stopped", [OUT, IN, IN])
+    assert moments[-1].message.startswith("app1 has failed ")
+
+
+async def test_the_last_server_must_serve_before_the_run_is_done_also_after_a_resume(tmp_path: Path) -> None:
+    failing = set()
+
+    def stop_at_end(run: RunbookRun, event: RunbookEvent) -> None:
+        if event.kind == "done" and event.task.key == "1/app3/2":
+            run.stop("a test")
+
+    text = make_runbook(MAINT, READY) + '\n[[stages]]\nname = "last"\ncheck = "one primary"'
+    async with (
+        memory_session(tmp_path) as (session, world),
+        send_traffic(session, world, failing.__contains__, 1, 0.25),
+    ):
+        run, _ = await followed(await begun(session, Says(), text), stop_at_end)
+        failing.add("app3")
+        run, moments = await followed(await RunbookRun.resume(session, Says(), run.progress.id))
+    assert (run.progress.outcome, list_states(world)) == ("stopped", [IN, IN, OUT])
+    assert moments[-1].message.startswith("app3 has failed ")
+
+
+async def test_nothing_else_leaves_before_the_server_has_got_requests(tmp_path: Path) -> None:
+    answered = []
+
+    def count_requests(_: RunbookRun, event: RunbookEvent) -> None:
+        if event.kind == "stage" and event.task.key in ("1/app1/2", "1/app2/1"):
+            answered.append(max(world.balancers["lb1"].requests[backend, "app1"] for backend in ("app", "web")))
+
+    async def send() -> None:
+        """After its return, app1 gets its first client late, as with sticky sessions."""
+        returned_count = 0
+        while True:
+            returned_count += bool(answered) and world.get_admin_states("app1") == IN
+            for name in SERVERS:
+                is_chosen = name != "app1" or returned_count > 15
+                world.add_requests(name, int(is_chosen and world.get_admin_states(name) == IN))
+            await asyncio.sleep(1)
+
+    async with memory_session(tmp_path) as (session, world):
+        sender = asyncio.create_task(send())
+        _, moments = await followed(await begun(session, Says(), make_runbook(MAINT, READY)), count_requests)
+        sender.cancel()
+    assert answered[1] > answered[0]
+    assert (told(moments, "check"), moments[-1].message) == ([], "Turns: done")
+
+
+async def test_a_site_without_traffic_finishes_and_is_not_measured(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        run, moments = await followed(await begun(session, Says(), make_runbook(MAINT, READY)))
+    assert run.progress.outcome == "done"
+    assert moments[-2].message.startswith("Not measured: whether app1, app2 and app3 serve clients")
+
+
+async def test_the_counts_of_a_resumed_run_cover_all_of_it(tmp_path: Path) -> None:
+    def count_errors() -> int:
+        return sum(sum(balancer.errors.values()) for balancer in world.balancers.values())
+
+    async with memory_session(tmp_path) as (session, world):
+        async with send_traffic(session, world, LateFault(world).fails, 1, 0.25):
+            run, _ = await followed(await begun(session, Says(), make_runbook(MAINT, WAIT, READY)))
+            world.add_requests("app2", 5, 5)  # while it is stopped
+            await session.refresh()
+            run = await RunbookRun.resume(session, Says(), run.progress.id)
+            run.roll_back("a test")
+            tally = run.begin_tally()
+            await followed(run, lambda _, event: tally.add_event(event, lambda: session.snapshot))
+        report = read_report(list(session.journal.read_records()), run.progress.id)
+    assert tally.summary.startswith(f"{count_errors()} of ")
+    assert dict(report.facts)["requests"].startswith(f"{count_errors()} of ")
