@@ -199,7 +199,8 @@ def _choose_for_failed_move(plan: Plan, number: int, failure: str) -> Ending:
 def _choose_for_failing_server(plan: Plan, number: int, failure: str) -> Ending:
     """The ending of a run after which an application server fails its clients (rule 3)."""
     step = plan.steps[number - 1]
-    rolls_all_back = plan.effect.returns_to_service or step.undo is None or step.op.writes_only_files
+    is_only_purpose = plan.effect.returns_to_service or plan.effect is Effect.ADD
+    rolls_all_back = is_only_purpose or step.undo is None or step.op.writes_only_files
     return Ending(Reaction.ROLL_BACK if rolls_all_back else Reaction.TAKE_SERVER_OUT, failure, blames_server=True)
 
 
@@ -212,7 +213,7 @@ def _choose_for_regression(plan: Plan, number: int, signal: Signal) -> Ending:
     reason = f"service got worse after step {done}: {signal.message}"
     if signal.kind is SignalKind.WORSE_AFTER_STEP:
         step = plan.steps[number - 1]
-        if signal.has_returned_server:  # a rollback would only take capacity away
+        if signal.has_returned_server and returns_node(plan):  # a rollback would only take capacity away
             return Ending(Reaction.KEEP_AS_DONE, f"service got worse meanwhile: {signal.message}")
         if step.op.stopped_service and step.undo and signal.can_run_be_cause:
             return Ending(Reaction.ROLL_BACK, reason)

@@ -16,7 +16,7 @@ accepted that harm, or the remaining work restores service. `cluster/availabilit
 6. A repair of the replica set, or a harmless plan for a node while no server is healthy, is stopped only if requests
    or writes worked before it, and are now worse.
 7. Failing writes are ignored if the run does not concern the replica set, and has no change left to make.
-8. A server that returns is watched until it has answered some requests. If it fails its clients, it is taken out
+8. A new or returned server is watched until it has answered some requests. If it fails its clients, it is taken out
    again. `cluster/availability/returned_server.py` defines that.
 9. A run with which a runbook repairs a fault of its servers is not stopped by failing requests. The counters may show
    that fault only after its first step. Rule 8 still applies, and the runbook judges the site at its end.
@@ -100,7 +100,7 @@ class ServiceGuard:
         plan = self._run.plan
         snapshot = self._poller.snapshot()
         server = snapshot.find_server_of_service(plan.target)
-        if op.new_admin_state is Admin.READY and returns_node(plan) and server:
+        if op.new_admin_state is Admin.READY and (returns_node(plan) or plan.effect is Effect.ADD) and server:
             self._run.returned_server = ReturnedServer(name=server.name, before=snapshot)
 
     async def watch_rolled_back_server(self, before: Snapshot) -> str:
@@ -209,7 +209,7 @@ class ServiceGuard:
         self.tolerate_announced_outage(op)
         await self._addresses.wait_for_clients()
         has_started = self._note_started_server(steps[number - 1])
-        if self.returned_server and (has_started or op.new_admin_state is Admin.READY):
+        if self.returned_server and (has_started or _gives_full_share(self._run.plan, number)):
             await self._wait_for_requests(self.returned_server)
         if op.causes_election or op.stopped_service:  # clients notice these at the end of the step
             began_s = time.monotonic()
@@ -317,6 +317,14 @@ class ServiceGuard:
             self._overload.add_reading(snapshot, time.monotonic())
         regressions = list_regressions(self._baseline, ServiceOutcomes.from_snapshot(snapshot), ignored)
         return "; ".join(filter(None, (self._overload.overload, *regressions)))
+
+
+def _gives_full_share(plan: Plan, number: int) -> bool:
+    """Whether the target gets its share of the clients from this step on. A new server begins with a low weight."""
+    op = plan.steps[number - 1].op
+    if plan.effect is not Effect.ADD:
+        return op.new_admin_state is Admin.READY
+    return op.affects_clients and not any(step.op.affects_clients for step in plan.steps[number:])
 
 
 def _is_service_stopped(plan: Plan, snapshot: Snapshot) -> bool:

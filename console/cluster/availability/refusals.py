@@ -91,7 +91,9 @@ class _Suspect:
 
     @property
     def is_likely_faulty(self) -> bool:
-        return any(series.is_fault or 2 * series.evidence >= COMPLETE_EVIDENCE for series in self.series.values())
+        """A partial series alone does not show that: all servers have one when the usual share rises."""
+        series = self.series.get(False)
+        return self.fault is not None or (series is not None and 2 * series.evidence >= COMPLETE_EVIDENCE)
 
     def is_new_in(self, series: RefusalSeries) -> bool:
         """Whether the series has begun soon after the server's return."""
@@ -270,9 +272,10 @@ class RefusalJudge:
         return PARTIAL_DURATION_FACTOR * duration_s if series.is_partial else duration_s
 
     def _begin_fault(self, suspect: _Suspect, series: RefusalSeries) -> None:
-        """Where many requests are still served, the partial series has the first refusals."""
-        if series.answers.share < 1 - 2 * REMAINING_SHARE:
-            series = suspect.series.get(True, series)
+        """Where many requests are still served, the partial series has the first refusals, unless it is far thinner."""
+        partial = suspect.series.get(True, series)
+        if series.answers.share < min(1 - 2 * REMAINING_SHARE, 2 * partial.answers.share):
+            series = partial
         series.is_fault = True
         suspect.series = {series.is_partial: series}
         suspect.doubt = None

@@ -24,6 +24,7 @@ from console.base.values.freshness import NOT_READ_YET_REASON, is_not_read_yet
 from console.base.values.reason import ReasonCode, classify
 from console.base.values.text import join_names, pluralize
 from console.cluster.availability.comparison import has_too_many_failures
+from console.cluster.availability.counters import ZERO_COUNTERS, count_between
 from console.cluster.availability.meter import (
     MIN_DELAY_MS,
     MIN_HARMFUL_WAIT_S,
@@ -395,6 +396,8 @@ def _find_success(snapshot: Snapshot) -> Availability:
     backends = [route for balancer in counted for route in balancer.facts.backends if route.has_response_counters]
     traffic = add_up([route.traffic for route in backends if route.traffic and route.requests_s is not None])
     traffic = _subtract_probes(traffic, snapshot)
+    if traffic.succeeded >= MIN_SUCCESS_COUNT and not traffic.served and any(map(_has_mostly_served, backends)):
+        return Availability(evidence=f"all of the last {traffic.succeeded} answers were refusals or redirects")
     if _shows_success(traffic):
         rate = _count_successes_per_s(backends)
         answers = pluralize(traffic.answered, "answer")
@@ -414,6 +417,12 @@ def _find_success(snapshot: Snapshot) -> Availability:
     if refused := [probe for probe in snapshot.probes if probe.is_answered_as_usual]:
         reason += f"; the probe of {refused[0].name}: {refused[0].reason}"
     return Availability(evidence=reason if snapshot.probes else f"{reason}; add [[probes]] to the cluster file")
+
+
+def _has_mostly_served(backend: Route) -> bool:
+    """Since the load balancer started. Some sites do nothing but redirect, and that is a success there."""
+    totals = count_between(ZERO_COUNTERS, backend, 0.0)
+    return 2 * totals.served > totals.redirected + totals.refused
 
 
 def _explain_missing_counters(snapshot: Snapshot, running: Sequence[Balancer]) -> str:

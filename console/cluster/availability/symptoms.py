@@ -303,4 +303,6 @@ def has_first_signs(meter: TrafficMeter) -> bool:
     is_waiting = meter.is_delayed_now and (is_young or meter.count_waiting() > 1)
     is_waiting |= is_young and (recent.response_ms or 0.0) >= 1000 * MIN_HARMFUL_WAIT_S
     is_unserved = 2 * meter.latest.served < meter.latest.attempts and (is_young or meter.past.served > 0)
+    has_few_answers = is_young and recent.attempts < MIN_REQUESTS_PER_WINDOW
+    is_unserved |= has_few_answers and 3 * (recent.refused + recent.redirected) >= recent.attempts > 0
     return is_waiting or is_unserved or recent.failure_ratio >= FAILURE_THRESHOLDS[1][1]

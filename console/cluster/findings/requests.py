@@ -188,7 +188,7 @@ def detect_missing_spare_capacity(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
     """Requests fail in a backend or a frontend, and the failures do not come from one particular server.
 
-    A warning while requests recover, or if they are only refused (4xx) and may not come from real clients.
+    A warning while requests recover, or if the load balancer itself refuses only some (4xx), which may be intended.
     """
     for balancer in snapshot.balancers:
         backends = [backend for backend in balancer.facts.backends if backend.fault]
@@ -341,6 +341,9 @@ def _describe_fault(parts: Sequence[PoolMember | Route]) -> str:
         if total.delayed:
             return f"takes up to {format_measured_duration(total.longest_wait_s)} to answer"
         return f"has not answered its last {total.waiting or total.unanswered_requests} requests"
+    if 2 * total.turned_away > total.failed:
+        share = f"{100 * total.failure_ratio:.0f} % of its requests"
+        return f"redirects {share}" if total.failed_redirects > total.failed_refusals else f"refuses {share} (4xx)"
     counts = {
         "fails {} of its requests": total.failed,
         "fails {} of its requests (they are repeated elsewhere)": total.retried,

@@ -364,8 +364,10 @@ def _apply_meter[PartT: (PoolMember, Route)](
 
 
 def _is_too_early(part: PoolMember | Route, recent: Traffic) -> bool:
-    """One interval is enough where nothing has ever failed, and no request is open."""
-    is_doubtful = part.errors or (part.answers and part.answers.retries) or (part.sessions and not recent.answered)
+    """One interval is enough where nothing has ever failed or been refused, and no request is open."""
+    answers = part.answers or AnswerCounters()
+    may_have_failed = part.errors or answers.retries or answers.refusals or answers.redirects
+    is_doubtful = may_have_failed or (part.sessions and not recent.answered)
     needed_s = LOW_TRAFFIC_WINDOW_S if is_doubtful and recent.attempts < MIN_REQUESTS_PER_WINDOW else 0.0
     return recent.window_s <= needed_s and bool(part.requests or part.arrivals)
 

@@ -86,14 +86,25 @@ class Site:
         action()
         self.after(interval_s, lambda: self.repeat(interval_s, action))
 
-    def send(self, answer: Answer | None = None, own_status: int = 0, server: str = "", open_s: float = 0.0) -> None:
-        """A request with this answer; without one, that of a user. `open_s`: how long it stays open afterwards."""
+    def send(
+        self,
+        answer: Answer | None = None,
+        own_status: int = 0,
+        server: str = "",
+        open_s: float = 0.0,
+        healthy_answer: Answer = QUICK,
+    ) -> None:
+        """A request with this answer; without one, that of a user. `open_s`: how long it stays open afterwards.
+
+        `healthy_answer`: what the user gets from a server whose answer is QUICK.
+        """
         start_s = self.now_s
         server = server or self._choose_server()
         if self.repeats_errors and self.answers[server][0] >= 500:
             self._rows[server].counts.update(("stot", "wretr", "wredis"))
             server = min(self.answers, key=self.answers.__getitem__)
-        status, seconds = (own_status, 0.0) if own_status else answer or self.answers[server]
+        user_answer = healthy_answer if self.answers[server] == QUICK else self.answers[server]
+        status, seconds = (own_status, 0.0) if own_status else answer or user_answer
         rows = [self._rows[name] for name in (("web",) if own_status else ("web", "app", server))]
         column = f"hrsp_{status // 100}xx"
         for row in rows:
@@ -118,7 +129,7 @@ class Site:
             for server in (self._choose_server() for _ in range(size)):
                 status, seconds = answer or self.answers[server]
                 self.send((status, seconds), server=server)
-                totals += Traffic(failed=1) if status >= 500 else Traffic(succeeded=1)
+                totals += Traffic(failed=1) if status >= 500 else Traffic(succeeded=1, refused=status // 100 == 4)
             self.store.put(Probe(name="site", totals=totals), self.now_s)
 
         self.after(0.5, lambda: self.repeat(2.0, send_round))
