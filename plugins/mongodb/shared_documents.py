@@ -1,4 +1,9 @@
-"""The shared documents. They are in the collection of the lease, so that they need no further privilege."""
+"""The shared documents. They are in the collection of the lease, so that they need no further privilege.
+
+A run writes its document before each operation, and most of it stays the same. So the summary is stored in lines, and
+the content in pieces. For an update with a pipeline, MongoDB 5.0 and newer put only the changed ones into the oplog.
+Up to 0.8.0, a summary had one line, and the content was one value.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -13,6 +18,8 @@ Collection = AsyncCollection[dict[str, Any]]
 
 ID_PREFIX = "shared/"
 DUPLICATE_KEY_CODE = 11000
+PIECE_BYTES = 256
+"""The last piece is written again when the content grows, and each piece costs about 12 bytes more."""
 # A document that was edited by hand must not hide the others.
 WRITTEN_AT_EXPR = {"$convert": {"input": "$at", "to": "date", "onError": "$$NOW", "onNull": "$$NOW"}}
 ADD_AGE_PIPELINE_STAGE = {"$set": {"age_ms": {"$subtract": ["$$NOW", WRITTEN_AT_EXPR]}}}
@@ -36,14 +43,11 @@ async def read_document(leases: Collection, key: str) -> SharedDocument | None:
 
 async def write_document(leases: Collection, document: SharedDocument, *earlier_updates: UpdateOne) -> bool:
     """Whether it is stored, and each other update has found its document. All are sent in one command."""
-    fields = {"revision": document.revision, "summary": document.summary, "content": document.content}
-    update = {
-        "$set": {name: value for name, value in fields.items() if value is not None},
-        "$currentDate": {"at": True},
-    }
     is_new = document.revision == 1
     expected = {"$not": {"$type": ["int", "long"]}} if is_new else document.revision - 1
-    own_update = UpdateOne({"_id": ID_PREFIX + document.key, "revision": expected}, update, upsert=is_new)
+    own_update = UpdateOne(
+        {"_id": ID_PREFIX + document.key, "revision": expected}, _make_update(document), upsert=is_new
+    )
     updates = [*earlier_updates, own_update]
     try:
         result = await leases.bulk_write(updates)
@@ -56,13 +60,26 @@ async def write_document(leases: Collection, document: SharedDocument, *earlier_
     return result.matched_count + result.upserted_count == len(updates)
 
 
+def _make_update(document: SharedDocument) -> list[dict[str, Any]]:
+    first_line, *other_lines = document.summary.split("\n")
+    fields: dict[str, Any] = {"revision": document.revision, "summary": first_line, "summary_lines": other_lines}
+    if (content := document.content) is not None:
+        fields["content"] = [content[start : start + PIECE_BYTES] for start in range(0, len(content), PIECE_BYTES)]
+    return [{"$set": {**{name: {"$literal": value} for name, value in fields.items()}, "at": "$$NOW"}}]
+
+
+def _join_pieces(stored: object) -> bytes | None:
+    pieces = stored if isinstance(stored, list) else [stored]
+    return b"".join(pieces) if all(isinstance(piece, bytes) for piece in pieces) else None
+
+
 def _parse_document(row: Mapping[str, Any]) -> SharedDocument:
     revision = row.get("revision")
-    content = row.get("content")
+    lines = row.get("summary_lines")
     return SharedDocument(
         key=row["_id"].removeprefix(ID_PREFIX),
         revision=int(revision) if isinstance(revision, int) else 0,
-        summary=str(row.get("summary")),
-        content=content if isinstance(content, bytes) else None,
+        summary="\n".join(map(str, [row.get("summary"), *(lines if isinstance(lines, list) else ())])),
+        content=_join_pieces(row.get("content")),
         age_s=max(0.0, row["age_ms"] / 1000),
     )

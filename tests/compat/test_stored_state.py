@@ -4,6 +4,7 @@ import json
 import re
 import sqlite3
 from collections.abc import Iterator
+from compression import zstd
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -15,13 +16,14 @@ from console.change.drills.results import DrillHistory
 from console.change.journal import events
 from console.change.journal.checkpoint import read_checkpoint
 from console.change.journal.past_changes import read_newest_records
-from console.change.sharing.content import PlanInput, SharedRunContent, decompress_json
+from console.change.sharing.content import PlanInput, decompress_json
+from console.change.sharing.packing import ZSTD_MAGIC, unpack_content
 from console.cluster.events.timeline_entry import StoredEvent, TimelineEntry
 from console.cluster.history.samples import Sample
 from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
 from console.tui import last_state
-from console.watch.recording.codec import decode, zstd
+from console.watch.recording.codec import decode
 from console.watch.recording.database import Table
 from console.watch.recording.reader import Recording, RecordingInfo
 from console.watch.recording.segments import STREAM_COMPRESSED_TABLES, list_segments, read_documents
@@ -65,7 +67,9 @@ def read_stored_json(path: Path, table: Table) -> list[bytes]:
 def iter_shared_contents(release: str) -> Iterator[tuple[SharedRun, bytes]]:
     for document in read_shared_documents(RELEASED / release / SHARED_DOCUMENTS_FILE):
         summary = decode_summary(document.summary)
-        assert lost(json.loads(document.summary)["data"], to_json(summary)) == []
+        envelope, *lines = map(json.loads, document.summary.split("\n"))
+        stored = {**lines[0], **lines[1], "changes": lines[2:]} if lines else envelope["data"]
+        assert lost(stored, to_json(summary)) == []
         if isinstance(summary, SharedRun):
             yield summary, document.content or b""
 
@@ -104,8 +108,12 @@ def test_every_shared_run_is_read(release: str) -> None:
     unfinished = {}
     for summary, packed in iter_shared_contents(release):
         assert compute_digest(packed) == summary.content_digest
-        content = decompress_json(packed, SharedRunContent)
-        assert lost(decompress_json(packed, dict), to_json(content)) == []
+        content = unpack_content(packed)
+        if packed.startswith(ZSTD_MAGIC):
+            lines = map(json.loads, zstd.ZstdDecompressor().decompress(packed).splitlines())
+            assert lost([line["record"] for line in lines if "record" in line], to_json(content.records)) == []
+        else:
+            assert lost(decompress_json(packed, dict), to_json(content)) == []
         for plan_input in content.plan_inputs.values():
             assert lost(decompress_json(plan_input, dict), to_json(decompress_json(plan_input, PlanInput))) == []
         if summary.is_unfinished:

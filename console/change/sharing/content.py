@@ -22,8 +22,6 @@ from console.watch.team.summaries import ALTERED_DOCUMENT_MESSAGE, FORMAT_VERSIO
 
 MAX_UNCOMPRESSED_BYTES = 32 * 2**20
 MAX_COMPRESSED_BYTES = 8 * 2**20
-MAX_PLAN_INPUTS_BYTES = 256 * 2**20
-"""Of all plan inputs of a shared run, unpacked."""
 AUTHOR_FIELD_PREFIXES = ("user.", "host.", "source.", "web.")
 
 
@@ -118,7 +116,7 @@ def hash_steps(plan: Plan) -> str:
 
 
 class SharedRunContent(Immutable):
-    """Its format has the version of its summary."""
+    """What a takeover needs. `packing.py` has its stored formats."""
 
     records: tuple[SharedRecord, ...]
     plan_inputs: dict[RunId, bytes]
@@ -138,22 +136,6 @@ def compress_json(value: object, secrets: Iterable[str] = ()) -> bytes:
     plain = mask_values(msgspec.json.encode(value, enc_hook=str.__str__).decode(), encoded_secrets).encode()
     packed = zlib.compress(plain, level=1) if len(plain) <= MAX_UNCOMPRESSED_BYTES else b""
     return packed if len(packed) <= MAX_COMPRESSED_BYTES else b""
-
-
-def decompress_content(packed: bytes) -> SharedRunContent:
-    """Without the plan inputs beyond a total size, because they are compressed twice. Raises ValueError."""
-    content = decompress_json(packed, SharedRunContent)
-    inputs = {}
-    left_bytes = MAX_PLAN_INPUTS_BYTES
-    for run, plan_input in reversed(content.plan_inputs.items()):
-        try:
-            left_bytes -= len(zlib.decompressobj().decompress(plan_input, MAX_UNCOMPRESSED_BYTES))
-        except zlib.error:
-            left_bytes -= MAX_UNCOMPRESSED_BYTES  # it may be damaged only at its end
-        if left_bytes < 0:
-            break
-        inputs[run] = plan_input
-    return SharedRunContent(content.records, inputs)
 
 
 def decompress_json[DecodedT](packed: bytes, kind: type[DecodedT]) -> DecodedT:

@@ -6,6 +6,7 @@ The journal is written first. If the replica set does not answer, the run contin
 import asyncio
 import sqlite3
 import time
+from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 
@@ -19,6 +20,7 @@ from console.change.journal import Journal, JournalError, events, list_past_chan
 from console.change.journal.record import format_user_at_host
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.sharing.outbox import Outbox
+from console.change.sharing.packing import GrowingContent
 from console.change.sharing.work import make_shared_run
 from console.config.clusterfile import ClusterFile
 from console.ports.protocols import Refused, Unclear
@@ -58,6 +60,8 @@ class RunSharing:
         self._running_ids: set[str] = set()
         self._touched_ids: set[str] = set()
         """Runs that have started or ended since the last attempt."""
+        self._contents: defaultdict[str, GrowingContent] = defaultdict(GrowingContent)
+        """Of the running runs."""
         self._noted_takeovers: set[tuple[str, int]] = set()
         self._shared_file: tuple[ClusterFile, float] | None = None
         self._next_writer: DocumentWriter | None = None
@@ -161,6 +165,8 @@ class RunSharing:
         running = {*self._running_ids, *map(outbox.get_shared_run_id, self._running_ids)}
         while outbox.changed_ids:
             await self._share_next(running)
+        for id in self._contents.keys() - running:
+            del self._contents[id]
         for id in running:
             await self._renew(id)
         for work in self.board.list_runs_of_others():
@@ -207,9 +213,9 @@ class RunSharing:
 
     def _describe(self, id: str) -> tuple[SharedRun, bytes] | None:
         self.outbox.read_new_records()  # another console with this journal may have shared newer ones
-        return make_shared_run(
-            id, self.outbox.read_shared_run(id), format_user_at_host(), self.ttl_s, self.outbox.read_plan_input
-        )
+        records = self.outbox.read_shared_run(id)
+        growing = self._contents[id]
+        return make_shared_run(id, records, format_user_at_host(), self.ttl_s, self.outbox.read_plan_input, growing)
 
     async def _renew(self, id: str) -> None:
         entry = self.board.find_entry(id)

@@ -7,15 +7,21 @@ from console.base.values.text import clean
 from console.change.journal import Record, RunState, events, list_past_changes
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.journal.stage_numbers import describe_stage_key, format_stage_number, get_rolled_back_key
-from console.change.sharing.content import SharedRecord, SharedRunContent, compress_json
+from console.change.sharing.packing import GrowingContent, pack_ended_run
 from console.cluster.snapshot.activity import read_effect
 from console.watch.team.summaries import ChangeSummary, SharedRun, compute_digest
 
-MAX_LISTED_CHANGES = 100
+MIN_LISTED_CHANGES = 100
+"""Older changes leave the summary in groups of this size: when the first one leaves, all others are written again."""
 
 
 def make_shared_run(
-    id: str, records: Sequence[Record], owner: str, ttl_s: float, read_plan_input: Callable[[str], bytes]
+    id: str,
+    records: Sequence[Record],
+    owner: str,
+    ttl_s: float,
+    read_plan_input: Callable[[str], bytes],
+    growing: GrowingContent,
 ) -> tuple[SharedRun, bytes] | None:
     """Summary and content of a run; None if it has not started."""
     runs = {run.run_id: run for run in reversed(list_past_changes(records))}
@@ -24,12 +30,13 @@ def make_shared_run(
         return None
     main = runs[id]
     is_unfinished = not main.outcome.is_final if main.is_runbook else bool(list_unfinished_runs(records))
-    inputs = {run: packed for run in runs if is_unfinished and (packed := read_plan_input(run))}
-    shared = tuple(SharedRecord.from_record(record) for record in records if record.event.new_owner is None)
-    content = compress_json(SharedRunContent(shared, inputs))
+    shared = [record for record in records if record.event.new_owner is None]
+    content = growing.pack(shared, read_plan_input) if is_unfinished else pack_ended_run(shared)
+    changes = [run for run in runs.values() if run is not main]
+    omitted_count = max(0, len(changes) // MIN_LISTED_CHANGES - 1) * MIN_LISTED_CHANGES
     work = SharedRun(
         main_change=_make_line(main),
-        changes=tuple(_make_line(run) for run in runs.values() if run is not main)[-MAX_LISTED_CHANGES:],
+        changes=tuple(map(_make_line, changes[omitted_count:])),
         is_runbook=main.is_runbook,
         progress_text=clean(_describe_position(main)),
         owner=owner,

@@ -16,7 +16,8 @@ from console.change.journal import Journal, Record, events
 from console.change.journal.record import format_user_at_host, make_fields
 from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import find_action
-from console.change.sharing.content import SharedRunContent, decompress_content, to_journal_records
+from console.change.sharing.content import SharedRunContent, to_journal_records
+from console.change.sharing.packing import unpack_content
 from console.change.sharing.sharing import RunSharing
 from console.change.takeover.review import TakeoverReview
 from console.change.values.plan import PlanError
@@ -194,7 +195,7 @@ async def _read_document(board: TeamBoard, id: str) -> tuple[BoardEntry, SharedR
         raise PlanError(f"it is too large to be shared; only the journal of {work.owner} has its records")
     if not document.content or compute_digest(document.content) != work.content_digest:
         raise ValueError(ALTERED_DOCUMENT_MESSAGE)
-    return replace(entry, revision=document.revision), work, decompress_content(document.content), document.age_s
+    return replace(entry, revision=document.revision), work, unpack_content(document.content), document.age_s
 
 
 @contextmanager

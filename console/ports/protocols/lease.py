@@ -121,7 +121,10 @@ class PriorityHoldStore(Protocol):
 
 
 class SharedDocument(Immutable, kw_only=True):
-    """A short summary, and a content of up to 8 MiB that is read only on request."""
+    """A short summary, and a content of up to 8 MiB that is read only on request.
+
+    Most revisions change only a few lines of the summary, and add to the end of the content.
+    """
 
     key: str
     revision: int

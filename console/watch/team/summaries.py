@@ -1,8 +1,13 @@
-"""The summaries of shared documents, and their format."""
+"""The summaries of shared documents, and their format.
+
+A run has format 2: lines of JSON, so that the store writes only those that have changed. The first has the version and
+the checksum of the others. Then follow what changes with each step, the rest of the run, and one line for each change.
+A cluster file has format 1, like the runs up to 0.8.0: one line with version, checksum and data.
+"""
 
 import hashlib
 from datetime import UTC, datetime
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 from msgspec import field
@@ -12,6 +17,8 @@ from console.base.values.outcome import Outcome
 from console.cluster.snapshot.activity import Activity, Effect, read_effect
 
 FORMAT_VERSION = 1
+RUN_FORMAT_VERSION = 2
+STEP_FIELDS = ("position", "content_digest")
 ALTERED_DOCUMENT_MESSAGE = "was altered or damaged"
 
 RunId = Annotated[str, msgspec.Meta(pattern=r"\A[0-9A-Za-z]{1,32}\Z")]
@@ -151,6 +158,10 @@ def compute_digest(data: bytes) -> str:
 
 
 def encode_summary(summary: DocumentSummary) -> str:
+    if isinstance(summary, SharedRun):
+        data = _encode_run_lines(summary)
+        envelope = msgspec.json.encode({"version": RUN_FORMAT_VERSION, "checksum": compute_digest(data)})
+        return (envelope + b"\n" + data).decode()
     data = msgspec.json.encode(summary)
     return msgspec.json.encode(_Envelope(FORMAT_VERSION, compute_digest(data), msgspec.Raw(data))).decode()
 
@@ -158,12 +169,28 @@ def encode_summary(summary: DocumentSummary) -> str:
 def decode_summary(text: str) -> DocumentSummary:
     """Raises ValueError, whose message completes "The document …"."""
     try:
-        envelope = msgspec.json.decode(text, type=_Envelope)
+        first_line, _, other_lines = text.encode().partition(b"\n")
+        envelope = msgspec.json.decode(first_line, type=_Envelope)
+        if envelope.version == RUN_FORMAT_VERSION and envelope.checksum == compute_digest(other_lines):
+            return _decode_run_lines(other_lines)
         if envelope.version == FORMAT_VERSION and envelope.checksum == compute_digest(bytes(envelope.data)):
             summary: DocumentSummary = msgspec.json.decode(envelope.data, type=DocumentSummary)
             return summary
-    except msgspec.DecodeError, RecursionError, UnicodeError:
+    except ValueError, msgspec.DecodeError, RecursionError:
         raise ValueError(ALTERED_DOCUMENT_MESSAGE) from None
-    if envelope.version > FORMAT_VERSION:
+    if envelope.version > RUN_FORMAT_VERSION:
         raise NewerFormatError(f"has the format {envelope.version}, which needs a newer Watchkeeper")
     raise ValueError(ALTERED_DOCUMENT_MESSAGE)
+
+
+def _encode_run_lines(run: SharedRun) -> bytes:
+    fields = msgspec.to_builtins(run)
+    changes = fields.pop("changes")
+    step_fields = {name: fields.pop(name) for name in STEP_FIELDS}
+    return b"\n".join(map(msgspec.json.encode, (step_fields, fields, *changes)))
+
+
+def _decode_run_lines(data: bytes) -> SharedRun:
+    """Raises ValueError or msgspec.DecodeError."""
+    step_fields, fields, *changes = msgspec.json.Decoder(dict[str, Any]).decode_lines(data)
+    return msgspec.convert({**fields, **step_fields, "changes": changes}, SharedRun)

@@ -2,6 +2,7 @@
 
 import zlib
 from collections.abc import Callable
+from compression import zstd
 from pathlib import Path
 
 import pytest
@@ -14,9 +15,9 @@ from console.change.sharing.content import (
     PlanInput,
     SharedRunContent,
     compress_json,
-    decompress_content,
     decompress_json,
 )
+from console.change.sharing.packing import VERSION_LINE, ZSTD_MAGIC, unpack_content
 from console.change.takeover.transfer import TakeoverRefused
 from console.watch.team.summaries import compute_digest, decode_summary, encode_summary
 from plugins.memory import world
@@ -35,9 +36,13 @@ def alter_content(edit: Callable[[bytes], bytes], *, with_checksum: bool = True)
 
 
 def replace_text(packed: bytes, old: str, new: str) -> bytes:
-    text = zlib.decompress(packed).decode()
-    assert old in text
-    return zlib.compress(text.replace(old, new).encode())
+    """In the records of a content, or in one plan input."""
+    if not packed.startswith(ZSTD_MAGIC):
+        return zlib.compress(zlib.decompress(packed).replace(old.encode(), new.encode()))
+    lines = zstd.ZstdDecompressor().decompress(packed).decode().splitlines(keepends=True)
+    edited = [line.replace(old, new) if line.startswith('{"record"') else line for line in lines]
+    assert edited != lines
+    return zstd.compress("".join(edited).encode())
 
 
 @pytest.mark.parametrize(
@@ -87,7 +92,7 @@ async def test_an_altered_state_cannot_direct_steps_to_another_machine(
     tmp_path: Path, action: str, target: str, old: str, new: str, message: str
 ) -> None:
     def edit(packed: bytes) -> bytes:
-        content = decompress_json(packed, SharedRunContent)
+        content = unpack_content(packed)
         [(run, packed_input)] = content.plan_inputs.items()
         given = decompress_json(replace_text(packed_input, old, new), PlanInput)
         plan = make_plan(bob.plugins, given.snapshot, action, target, given.parameters)
@@ -107,7 +112,7 @@ async def test_an_altered_state_cannot_direct_steps_to_another_machine(
     [
         ("app1", "app2", "altered or damaged"),
         ("{", "[", "altered or damaged"),
-        ('"version":1', '"version":2', "needs a newer Watchkeeper"),
+        ('"version":2', '"version":3', "needs a newer Watchkeeper"),
     ],
 )
 async def test_an_unreadable_summary_is_reported_and_does_not_block_its_owner(
@@ -126,7 +131,7 @@ async def test_an_unreadable_summary_is_reported_and_does_not_block_its_owner(
 
 async def test_a_repeated_id_cannot_hide_the_end_of_a_change(tmp_path: Path) -> None:
     def edit(packed: bytes) -> bytes:
-        content = decompress_json(packed, SharedRunContent)
+        content = unpack_content(packed)
         records = (replace(r, id=content.records[-1].id) if r.kind == "plan.finished" else r for r in content.records)
         return compress_json(replace(content, records=tuple(records)))
 
@@ -140,4 +145,11 @@ async def test_a_repeated_id_cannot_hide_the_end_of_a_change(tmp_path: Path) -> 
 def test_plan_inputs_that_are_compressed_twice_are_limited_in_total() -> None:
     large = zlib.compress(b" " * MAX_UNCOMPRESSED_BYTES, level=1)
     packed = compress_json(SharedRunContent((), {str(number): large for number in range(100)}))
-    assert list(decompress_content(packed).plan_inputs) == [str(number) for number in range(99, 91, -1)]
+    assert list(unpack_content(packed).plan_inputs) == [str(number) for number in range(99, 91, -1)]
+
+
+@pytest.mark.parametrize(("line_bytes", "count"), [(MAX_UNCOMPRESSED_BYTES, 1), (2**20, 40)])
+def test_lines_that_unpack_beyond_the_limit_are_refused(line_bytes: int, count: int) -> None:
+    packed = zstd.compress(VERSION_LINE + (b"{}" + b" " * line_bytes + b"\n") * count)
+    with pytest.raises(ValueError, match="altered or damaged"):
+        unpack_content(packed)

@@ -8,13 +8,18 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 
+import bson
 import pytest
 
 from console.change.planning.rules.team import HOLDS_CHECK_NAME
+from console.change.runbook.execution import RunbookRun
+from console.change.runbook.library import load_runbook
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from plugins.memory import cluster_file
+from tests.change.action_cases import read_all
+from tests.change.runbook.operator import Says, followed
 from tests.plugins.support.mongod_set import HOST, MONITOR, MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
@@ -98,6 +103,36 @@ def test_a_script_without_an_operator_user_runs_with_a_warning(held_set: MongodS
     file = write_cluster_file(tmp_path, held_set, format_login("watcher", tmp_path))
     code, output = run_script(file, "run drain app1 --reason test --without-lease --confirm shop")
     assert (code, f"warning: {HOLDS_CHECK_NAME}: unknown: no operator user" in output) == (0, True), output
+
+
+async def measure_runbook(members: MongodSet, folder: Path, stage_count: int) -> int:
+    """The bytes that a runbook with so many changes writes to the oplog."""
+    stages = (
+        f'[[stages]]\nname = "no {number}"\naction = "set-weight"\non = "app1"\nwith = {{ weight = {number + 2} }}\n'
+        for number in range(stage_count)
+    )
+    (folder / "runbooks").mkdir(parents=True)
+    (folder / "runbooks/weights.toml").write_text('title = "Weights"\npurpose = "Many changes."\n' + "".join(stages))
+    path = write_cluster_file(folder, members, "")
+    file = ClusterFile.decode(path.read_text(), path, PluginLoader((find_bundled_dir("plugins"),)))
+    with members.client(members.ports[0]) as client:
+        oplog = client.local["oplog.rs"]
+        start = next(oplog.find().sort("$natural", -1))["ts"]
+        async with Session.open(file, folder / "state") as session:
+            await read_all(session)
+            await followed(await RunbookRun.start(session, Says(), load_runbook("weights", folder), {}, "test"))
+            work = session.team.list_runs()[-1]
+            assert (work.main_change.outcome, len(work.changes)) == ("done", stage_count)
+        entries = oplog.find({"ts": {"$gt": start}, "ns": {"$regex": "^watchkeeper"}})
+        return sum(len(bson.encode(entry)) for entry in entries)
+
+
+async def test_a_runbook_writes_to_the_oplog_in_proportion_to_its_stages(tmp_path: Path) -> None:
+    with mongod_set(tmp_path) as members:
+        short_bytes = await measure_runbook(members, tmp_path / "short", 2)
+        long_bytes = await measure_runbook(members, tmp_path / "long", 20)
+    assert long_bytes <= 12 * short_bytes
+    assert long_bytes <= 20 * 15_000
 
 
 @pytest.fixture(scope="module")

@@ -5,10 +5,10 @@ import json
 import os
 import pty
 import time
-import zlib
 from asyncio.subprocess import PIPE
 from collections import Counter
 from collections.abc import Callable
+from compression import zstd
 from typing import NamedTuple
 
 import pytest
@@ -139,11 +139,12 @@ async def test_an_altered_document_executes_nothing_and_one_of_two_takeovers_run
     killed = await run_runbook(site.alice, *PATCH, "only=app2", kill_at=("4/app2/2", ""))
     command = ("runbook", "resume", killed.run, "--take-over", "--roll-back", "--confirm", CLUSTER)
     [document] = site.database.run({"find": "lease", "filter": query}, "watchkeeper")["cursor"]["firstBatch"]
-    set_content(zlib.compress(zlib.decompress(document["content"]).replace(b"app2", b"app1")))
+    content = b"".join(document["content"])
+    set_content(zstd.compress(zstd.ZstdDecompressor().decompress(content).replace(b"app2", b"app1")))
     refusal = await site.bob.call(*command)
     assert (refusal.code, "altered or damaged" in refusal.stderr) == (3, True), refusal.text
     assert await read_journal(site.bob) == []
-    set_content(document["content"])
+    set_content(content)
     outputs = await asyncio.gather(site.bob.call(*command), site.alice.call(*command, "--state-dir", "laptop"))
     assert sorted(output.code for output in outputs) == [0, 3], outputs
     assert list_unit_jobs(site, "app2", "app", since_s) == ["stop", "start"]
