@@ -5,8 +5,8 @@
 3. The checks that need the running program follow after the last of these steps (engine/prepared_host.py).
 4. Once the node has begun to join, a rollback keeps its preparation: its former files would not protect its data.
 
-Example: db4 has only MongoDB's package. It gets the key file of db1 and a new mongod.conf, and starts. If the members
-then cannot connect to it, the run gives db4 its former files again, and the replica set is unchanged.
+Example: db4 has only MongoDB's package. It gets the key file of db1 and an edited mongod.conf, and starts. If the
+members then cannot connect to it, the run gives db4 its former files again, and the replica set is unchanged.
 """
 
 import hashlib
@@ -56,10 +56,11 @@ def make_preparation_steps(
     steps = [_make_boot_step(name, unit) for unit in inspection.units_to_enable]
     if found and _needs_restart(snapshot, node, found):
         corrections = found.corrections
-        if not corrections or find_obstacle(snapshot, node, corrections) or _needs_person(snapshot, name, found):
+        if corrections and not (find_obstacle(snapshot, node, corrections) or _needs_person(snapshot, name, found)):
+            files = (_make_file_step(name, role, file) for file in corrections.files)
+            steps = [*_make_stop_steps(node, role), *files, *steps, _make_start_step(node, role)]
+        elif _needs_restart(snapshot, node, replace(found, deviations=())):
             return ()
-        files = (_make_file_step(name, role, file) for file in corrections.files)
-        steps = [*_make_stop_steps(node, role), *files, *steps, _make_start_step(node, role)]
     if not steps:
         return ()
     description = f"wait until {name} answers, then check {LATER_CHECKS_BY_ROLE[role]}"
@@ -76,7 +77,8 @@ def begin_with_preparation(plan: Plan, name: str, steps: Sequence[Step]) -> Plan
     if not (steps and plan.steps):
         return plan
     join, *rest = plan.steps
-    digest = hashlib.sha256(repr([step.op for step in steps]).encode()).hexdigest()[:16]
+    operations = repr([step.op for step in steps]).replace(", edits=()", "")  # as in the runs that 0.8.0 has shared
+    digest = hashlib.sha256(operations.encode()).hexdigest()[:16]
     return replace(
         plan,
         steps=(*steps, replace(join, undo_leftover=f"{name} stays prepared"), *rest),
@@ -111,7 +113,9 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember | None:
 def _needs_restart(snapshot: Snapshot, node: Node, found: Preparation) -> bool:
     """A program that is only slow to answer is not restarted."""
     if spare := _find_spare(snapshot, node.name):
-        return bool(found.differences) or spare.health is Health.DOWN or spare.awaits_config is False
+        return (
+            bool(found.differences or found.deviations) or spare.health is Health.DOWN or spare.awaits_config is False
+        )
     return node.service_state is ServiceState.STOPPED or _has_wrong_key(snapshot, node.name)
 
 
@@ -147,7 +151,7 @@ def _make_stop_steps(node: Node, role: str) -> Iterator[Step]:
 
 
 def _make_file_step(name: str, role: str, file: NeededFile) -> Step:
-    description = f"write {file.path} on {name}"
+    description = f"{'edit' if file.edits else 'write'} {file.path} on {name}"
     if file.source:
         description = f"copy {file.source_path} from {file.source} to {name}"
         description += "" if file.path == file.source_path else f", as {file.path}"

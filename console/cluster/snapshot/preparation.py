@@ -1,8 +1,10 @@
 """What must be done on a new host before it can join."""
 
+import re
+from collections.abc import Iterable
 from pathlib import PurePosixPath
 
-from console.base.values.immutable import Immutable
+from console.base.values.immutable import Immutable, Uncompared
 
 
 class Instruction(Immutable):
@@ -29,6 +31,38 @@ class FileCopy(Immutable):
     """Also a folder. With a final `*`, all files whose paths begin like it."""
 
 
+class FileEdit(Immutable, kw_only=True):
+    """One replacement in a text file. It has no other part of that file, which may contain secrets."""
+
+    description: str
+    file_length: int
+    """In characters, right before this edit."""
+    start: int
+    end: int
+    lines: tuple[str, ...]
+    """The new text for the characters from `start` to `end`."""
+
+    @classmethod
+    def from_texts(cls, before: str, after: str, description: str) -> FileEdit:
+        """The smallest replacement that turns one text into the other."""
+        start = _count_common_start(before, after)
+        kept = _count_common_start(before[start:][::-1], after[start:][::-1])
+        lines = tuple(re.split(r"\r?\n", after[start : len(after) - kept]))
+        return cls(description=description, file_length=len(before), start=start, end=len(before) - kept, lines=lines)
+
+    def apply(self, text: str) -> str:
+        """Raises ValueError if it was made for another text."""
+        if len(text) != self.file_length:
+            raise ValueError("the text has another length")
+        newline = "\r\n" if "\r\n" in text else "\n"
+        return text[: self.start] + newline.join(self.lines) + text[self.end :]
+
+
+def _count_common_start(first: str, second: str) -> int:
+    pairs = enumerate(zip(first, second, strict=False))
+    return next((index for index, (one, other) in pairs if one != other), min(len(first), len(second)))
+
+
 class NeededFile(Immutable, kw_only=True):
     """A file or folder that the console can place on a new host. The content of a copy is never part of a value."""
 
@@ -45,6 +79,18 @@ class NeededFile(Immutable, kw_only=True):
     is_new: bool = False
     """Nothing is at its path yet. The console sets this field and the next."""
     backup_number: int = 0
+    edits: Uncompared[tuple[FileEdit, ...]] = ()
+    """What changes in the present file, in this order. `lines` then only identify them, for the hash of a plan."""
+
+    @classmethod
+    def from_versions(cls, path: str, text: str, versions: Iterable[tuple[str, str]]) -> NeededFile:
+        """The edits of a file with this text, from the description of each and the text after it."""
+        edits = []
+        for description, edited in versions:
+            edits.append(FileEdit.from_texts(text, edited, description))
+            text = edited
+        lines = (f"{edit.start} to {edit.end} of {edit.file_length}: {edit.description}" for edit in edits)
+        return cls(path=path, lines=tuple(lines), edits=tuple(edits))
 
     @property
     def backup_path(self) -> str:
@@ -72,6 +118,10 @@ class Preparation(Immutable, kw_only=True):
     installed_version: str = ""
     corrections: Corrections | None = None
     """None: only a person can prepare the host."""
+    deviations: tuple[str, ...] = ()
+    """Further differences that the corrections remove. The node can join without that."""
+    kept_deviations: tuple[str, ...] = ()
+    """Those that stay, such as the paths of this host."""
 
     @property
     def manual_instructions(self) -> tuple[Instruction, ...]:

@@ -1,4 +1,4 @@
-"""Reads and changes one number in a mongod.conf; comments and layout stay."""
+"""Reads and changes one setting in a mongod.conf; comments and layout stay."""
 
 import re
 from collections.abc import Sequence
@@ -45,7 +45,7 @@ def replace_setting(text: str, name: str, value: float | None) -> str:
     if (root := compose_config(text)) is None:
         raise Refused("it has no settings")
     number = "" if value is None else repr(float(value)).removesuffix(".0")
-    edited = _set(text, root, name, number) if number else _remove(text, root, name)
+    edited = set_value(text, root, name, number) if number else remove_setting(text, root, name)
     expected = {key: item for key, item in {**parse_settings(text), name: number}.items() if item}
     with suppress(Refused):
         if parse_settings(edited) == expected:
@@ -63,34 +63,43 @@ def _format_value(node: yaml.Node) -> str:
     return str(node.value if isinstance(node, yaml.ScalarNode) else yaml.serialize(node))
 
 
-def _set(text: str, root: yaml.MappingNode, name: str, number: str) -> str:
+def set_value(text: str, root: yaml.MappingNode, name: str, value: str) -> str:
     """Change the setting, or add it to the innermost block that can contain it."""
     mapping = root
     prefix = ""
     for entry in walk_entries(root):
         if entry.name == name:
-            return _replace_value(text, entry.value, number)
+            return _replace_value(text, entry.value, value)
         if name.startswith(f"{entry.name}.") and len(entry.name) >= len(prefix):
             if not isinstance(entry.value, yaml.MappingNode):
                 if entry.value.value:
                     raise Refused(f"line {get_line(entry.key)}: {entry.name} is not a block of settings")
                 keys = name.removeprefix(f"{entry.name}.").split(".")
-                return _replace_value(text, entry.value, f"{{{_format_flow(keys, number)}}}")
+                return _replace_value(text, entry.value, f"{{{_format_flow(keys, value)}}}")
             mapping = entry.value
             prefix = f"{entry.name}."
-    return _add(text, mapping, name.removeprefix(prefix).split("."), number)
+    return _add(text, mapping, name.removeprefix(prefix).split("."), value)
 
 
-def _add(text: str, mapping: yaml.MappingNode, keys: Sequence[str], number: str) -> str:
+def _add(text: str, mapping: yaml.MappingNode, keys: Sequence[str], value: str) -> str:
     """After the last line of the block, so that no comment is separated from the line below it."""
     if mapping.flow_style:
         start = mapping.start_mark.index + 1
-        return text[:start] + _format_flow(keys, number) + (", " if mapping.value else "") + text[start:]
+        return text[:start] + _format_flow(keys, value) + (", " if mapping.value else "") + text[start:]
+    if not mapping.value:  # the file has only comments
+        for depth, key in enumerate(keys):
+            text = append_line(text, f"{'  ' * depth}{key}:" + (f" {value}" if depth == len(keys) - 1 else ""))
+        return text
     column = mapping.value[0][0].start_mark.column
     newline = "\r\n" if "\r\n" in text else "\n"
     lines = "".join(f"{newline}{' ' * (column + 2 * depth)}{name}:" for depth, name in enumerate(keys))
     end = _find_line_end(text, mapping)
-    return f"{text[:end]}{lines} {number}{text[end:]}"
+    return f"{text[:end]}{lines} {value}{text[end:]}"
+
+
+def append_line(text: str, line: str) -> str:
+    newline = "\r\n" if "\r\n" in text else "\n"
+    return text + ("" if text[-1:] in ("", "\n") else newline) + line + newline
 
 
 def _replace_value(text: str, node: yaml.Node, value: str) -> str:
@@ -99,14 +108,28 @@ def _replace_value(text: str, node: yaml.Node, value: str) -> str:
     return text[:start] + (value if start < end else f" {value}") + text[end:]
 
 
-def _remove(text: str, root: yaml.MappingNode, name: str) -> str:
+def remove_setting(text: str, root: yaml.MappingNode, name: str) -> str:
     """Also the blocks that have no other setting: mongod rejects an empty one."""
-    entry = next(entry for entry in walk_entries(root) if _list_setting_names(entry) == [name])
+    entry = _find_outermost_entry(root, name)
     before = text[: entry.key.start_mark.index]
     if entry.parent.flow_style:
         return before + text[entry.value.end_mark.index :].lstrip().removeprefix(",").lstrip(" ")
     _, newline, after = text[_find_line_end(text, entry.value) :].partition("\n")
     return before.rstrip(" ") + after if newline else before.rstrip(" ").removesuffix("\n").removesuffix("\r")
+
+
+def find_lines(text: str, root: yaml.MappingNode, name: str) -> range | None:
+    """The lines, from 0, of a setting and the blocks that have no other; None if it shares a line with others."""
+    entry = _find_outermost_entry(root, name)
+    if entry.parent.flow_style:
+        return None
+    return range(
+        text.count("\n", 0, entry.key.start_mark.index), text.count("\n", 0, _find_line_end(text, entry.value)) + 1
+    )
+
+
+def _find_outermost_entry(root: yaml.MappingNode, name: str) -> Entry:
+    return next(entry for entry in walk_entries(root) if _list_setting_names(entry) == [name])
 
 
 def _list_setting_names(entry: Entry) -> list[str]:
@@ -122,5 +145,5 @@ def _find_line_end(text: str, node: yaml.Node) -> int:
     return end + len(re.split(r"\r?\n", text[end:], maxsplit=1)[0])
 
 
-def _format_flow(keys: Sequence[str], number: str | None) -> str:
-    return f"{': {'.join(keys)}: {number}{'}' * (len(keys) - 1)}"
+def _format_flow(keys: Sequence[str], value: str | None) -> str:
+    return f"{': {'.join(keys)}: {value}{'}' * (len(keys) - 1)}"

@@ -6,6 +6,7 @@ if this console finds that the host needs it, and a unit must be one of the node
 
 from abc import abstractmethod
 from collections.abc import Iterable
+from functools import reduce
 from typing import ClassVar
 
 from msgspec.structs import replace
@@ -54,7 +55,16 @@ class PlaceFile(Immutable, NewHostMixin, Operation, tag="PlaceFile"):
         content = "".join(f"{line}\n" for line in file.lines).encode()
         if file.source:
             content = await plugins.open_files(file.source).read(file.source_path)
+        elif file.edits:
+            content = self._edit(await plugins.open_files(self.node).read(file.path))
         await plugins.open_files(self.node).place(file, content)
+
+    def _edit(self, content: bytes) -> bytes:
+        """Raises Refused."""
+        try:
+            return reduce(lambda text, edit: edit.apply(text), self.file.edits, content.decode()).encode()
+        except ValueError:
+            raise Refused(f"{self.file.path} on {self.node} has changed since this plan was made") from None
 
     def format_command(self, plugins: PluginInstances) -> str:
         file = self.file
@@ -63,6 +73,9 @@ class PlaceFile(Immutable, NewHostMixin, Operation, tag="PlaceFile"):
         rights = f"owner {file.owner} and mode {file.mode}" if file.owner else "its present owner and mode"
         content = f"the content of {file.source}:{file.source_path}" if file.source else "these lines:"
         backup = () if file.is_new else (f"{self.node}: as root, keep {file.path} as {file.backup_path}",)
+        if file.edits:
+            changes = dict.fromkeys(f"  {edit.description}" for edit in file.edits)
+            return "\n".join((*backup, f"{self.node}: as root, change only this in {file.path}:", *changes))
         write = f"{self.node}: as root, give {file.path} {rights}, and {content}"
         return "\n".join((*backup, write, *(f"  {line}" for line in file.lines)))
 
@@ -168,7 +181,8 @@ class FileIsNeeded(Immutable, NeededFileMixin, Proof, tag="FileIsNeeded"):
 
     def compare(self, needed: NeededFile | None, obstacle: str) -> ProofResult:
         # An interrupted attempt may have made the backup, so that the next number is free now.
-        if needed and not obstacle and replace(needed, backup_number=self.file.backup_number) == self.file:
+        is_same = needed and replace(needed, backup_number=self.file.backup_number) == self.file
+        if needed and is_same and needed.edits == self.file.edits and not obstacle:
             return ProofResult(True, self.description)
         return ProofResult(False, obstacle or f"{self.file.path} on {self.node} has changed since this plan was made")
 

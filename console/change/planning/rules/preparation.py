@@ -42,6 +42,8 @@ def check_preparation(draft: Draft) -> Iterator[Remark]:
         found, explained = _compare_member(snapshot, node, inspection.preparation)
     else:
         found, explained = _compare_server(snapshot, node, inspection.preparation)
+    if role == "member" and inspection.preparation:
+        yield from _describe_deviations(node, inspection.preparation, is_corrected=restarts_new_node(plan.steps))
     if restarts_new_node(plan.steps):
         yield from _describe_corrections(node, found)
         found = Preparation()
@@ -52,6 +54,14 @@ def check_preparation(draft: Draft) -> Iterator[Remark]:
     if found.differences or _lacks_permissions(snapshot, node, role):
         yield from map(Replacement, check_start_at_boot(draft))
         yield Lead(_make_check(draft, node, found))
+
+
+def _describe_deviations(node: Node, found: Preparation, *, is_corrected: bool) -> Iterator[str]:
+    """The notes on settings that differ from those of all peers, but do not keep the node from joining."""
+    if is_corrected and found.deviations:
+        yield f"{node.name} gets the settings of its peers: {'; '.join(found.deviations)}."
+    if kept := (*(() if is_corrected else found.deviations), *found.kept_deviations):
+        yield f"{node.name} keeps its own settings: {'; '.join(kept)}."
 
 
 def _describe_corrections(node: Node, found: Preparation) -> Iterator[Remark]:

@@ -3,9 +3,14 @@
 import secrets
 import shlex
 from collections.abc import Sequence
+from contextlib import suppress
+
+from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.facts import TotalMemory
+from plugins._shared.host.own_rights import make_root_runner
+from plugins._shared.host.textfile import TextFile
 from plugins.mongodb.maintenance.configuration_check import read_loaded_keys
 from plugins.mongodb.maintenance.host import MemberHost
 from plugins.mongodb.maintenance.next_start.addresses import choose_bind_ip, find_address_defects
@@ -16,8 +21,9 @@ from plugins.mongodb.maintenance.next_start.output import describe_error, is_rej
 from plugins.mongodb.maintenance.next_start.settings import BIND_IP, Settings, parse_printed_settings
 from plugins.mongodb.maintenance.next_start.unit import MongodUnit
 
-from .instructions import InstructionWriter
+from .instructions import InstructionWriter, try_edits
 from .other_use import find_other_use
+from .peer_settings import describe_deviations, select_shared_settings
 from .settings import adopt_settings
 from .sizes import Sizes, describe_missing_sizes, select_missing_sizes
 
@@ -57,17 +63,42 @@ async def compare_with_members(
         if defects:
             differences += defects
             writer.repair_file(own[0], wanted)
-    writer.write_settings(written, wanted)
+    text = await _read_config(host, unit, written.get("config", ""))
+    shared = _select_writable(select_shared_settings(wanted, membership.peers), text, written)
+    adopted = {**wanted, **shared}
+    kept = tuple(describe_deviations(adopted, membership.peers))
+    writer.write_settings(written, adopted, text)
     return api.Preparation(
         differences=tuple(differences),
         copies=tuple(writer.copies),
         instructions=tuple(writer.instructions),
         restart_line=shlex.join(["systemctl", "restart", unit.name]),
         installed_version=version,
+        deviations=tuple(each for each in describe_deviations(wanted, membership.peers) if each not in kept),
+        kept_deviations=kept,
         corrections=api.Corrections(
             files=tuple(writer.files), obstacle=await find_other_use(host, unit, written, files, membership.set_name)
         ),
     )
+
+
+async def _read_config(host: MemberHost, unit: MongodUnit, path: str) -> str | None:
+    """The text of its file; None if that cannot be read, or does not decide alone."""
+    if not path.startswith("/") or unit.has_other_options:
+        return None
+    file = TextFile(host.node, host.shell, path, has_secrets=True)
+    with suppress(api.Refused):
+        return await file.read()
+    with suppress(api.Refused):
+        return await replace(file, sudo=(await make_root_runner(host)).uses_sudo).read()
+    return None
+
+
+def _select_writable(settings: Settings, text: str | None, written: Settings) -> dict[str, str]:
+    """No person has to edit the file for a setting without which the member can join."""
+    if text is None:
+        return {}
+    return {name: value for name, value in settings.items() if try_edits(text, written, {**written, name: value})}
 
 
 def _list_rejections(

@@ -3,8 +3,10 @@
 Both can be repeated, and keep the old files.
 """
 
+import difflib
 import os
 import posixpath
+from collections.abc import Iterator
 from shlex import quote
 
 from msgspec.structs import replace
@@ -12,10 +14,11 @@ from msgspec.structs import replace
 from console import api
 from plugins.mongodb.maintenance.next_start.files import FileKind, NamedFile
 from plugins.mongodb.maintenance.next_start.membership import Membership
-from plugins.mongodb.maintenance.next_start.settings import AUTH_MODE, Settings, list_differences
+from plugins.mongodb.maintenance.next_start.settings import AUTH_MODE, SECRET_NAME_PATTERN, Settings, list_differences
 from plugins.mongodb.maintenance.next_start.unit import MongodUnit
 
-from .settings import format_config, may_be_shown
+from .config_edits import plan_edits
+from .settings import list_changes, may_be_shown
 
 
 class InstructionWriter:
@@ -50,21 +53,16 @@ class InstructionWriter:
         else:
             self._copy(file)
 
-    def write_settings(self, written: Settings, wanted: Settings) -> None:
-        """The whole file, unless it may have a secret or the unit overrides it; then only the changes are named."""
+    def write_settings(self, written: Settings, wanted: Settings, text: str | None) -> None:
+        """Edit the file with this text. If that is impossible, or the unit overrides it, only name the changes."""
         if not (changed := list_differences(wanted, written)):
             return
         path = written.get("config", "")
-        has_other_options = sum(argument.startswith("-") for argument in self._unit.argv) > 1
-        if path.startswith("/") and not has_other_options and all(may_be_shown(*item) for item in wanted.items()):
-            self._add_lines(
-                f"cp -p --backup=numbered {quote(path)} {quote(f'{path}.old')}",
-                "{",
-                *(f"  printf '%s\\n' {quote(line)}" for line in format_config(wanted)),
-                f"}} >{quote(path)}",
-                correction=api.NeededFile(path=path, lines=tuple(format_config(wanted))),
-            )
+        if text is not None and (edited := try_edits(text, written, wanted)):
+            file, new_text = edited
+            self._add_edit_lines(file, text, new_text)
             return
+        has_other_options = self._unit.has_other_options
         place = f"{self._unit.name} or its configuration file" if has_other_options or not path else path
         self._add_text(f"On {self._node}, edit {place}:")
         for name in changed:
@@ -74,6 +72,25 @@ class InstructionWriter:
                 self._add_text(f"Set {name} to {wanted[name]}.")
             else:
                 self._add_text(f"Set {name} as on {self._peer.name}.")
+
+    def _add_edit_lines(self, file: api.NeededFile, before: str, after: str) -> None:
+        """The lines edit the file only while it has its present size, because they name its lines by number."""
+        commands = list(_list_sed_commands(before, after))
+        path = quote(file.path)
+        lines = (
+            f"if [ $(wc -c <{path}) = {len(before.encode())} ]; then",
+            f"  cp -p --backup=numbered {path} {quote(f'{file.path}.old')}",
+            *(f"  sed -i --follow-symlinks {quote(command)} {path}" for command in commands),
+            "fi",
+        )
+        has_same_size = len(before.encode()) == len(after.encode())
+        may_have_secret = any(SECRET_NAME_PATTERN.search(command) for command in commands)
+        if not (has_same_size or may_have_secret) and all(api.clean(line) == line for line in lines):
+            self._add_lines(*lines, correction=file)
+            return
+        changes = ", ".join(dict.fromkeys(edit.description for edit in file.edits))
+        self.instructions.append(api.Instruction(f"In {file.path} on {self._node}, {changes}.", has_correction=True))
+        self._add_file(file)
 
     def _find_copy(self, file: NamedFile) -> api.NeededFile | None:
         """None unless all members have the same file."""
@@ -132,3 +149,30 @@ class InstructionWriter:
 
     def _add_text(self, text: str) -> None:
         self.instructions.append(api.Instruction(text))
+
+
+def try_edits(text: str, written: Settings, wanted: Settings) -> tuple[api.NeededFile, str] | None:
+    """The edits for these settings, and the new text; None if a value must not be shown, or cannot be written."""
+    changes = list_changes(written, wanted)
+    if not all(value is None or may_be_shown(name, value) for name, value in changes.items()):
+        return None
+    try:
+        versions = plan_edits(text, changes)
+    except api.Refused:
+        return None
+    file = api.NeededFile.from_versions(written.get("config", ""), text, versions)
+    shown = (file.path, *file.lines, *(line for edit in file.edits for line in edit.lines))
+    return (file, versions[-1][1]) if versions and all(api.clean(line) == line for line in shown) else None
+
+
+def _list_sed_commands(before: str, after: str) -> Iterator[str]:
+    """The last change first, so that the numbers of the lines before it stay valid."""
+    old, new = (text.replace("\r\n", "\n").removesuffix("\n").split("\n") for text in (before, after))
+    for kind, start, end, new_start, new_end in reversed(difflib.SequenceMatcher(None, old, new, False).get_opcodes()):
+        if kind == "equal":
+            continue
+        for line in reversed(new[new_start:new_end]):
+            escaped = line.replace("\\", "\\\\")
+            yield f"{end}a\\{escaped}" if end else f"1i\\{escaped}"
+        if start < end:
+            yield f"{start + 1},{end}d"

@@ -1,8 +1,6 @@
-"""The settings with which a new mongod can join, and their text for its configuration file."""
+"""The settings with which a new mongod can join."""
 
-import json
 import re
-from collections.abc import Iterator
 
 from console import api
 from plugins.mongodb.maintenance.next_start.files import KIND_BY_SETTING, FileKind
@@ -17,6 +15,7 @@ from plugins.mongodb.maintenance.next_start.settings import (
     TLS_MODE,
     Settings,
     is_public,
+    list_differences,
 )
 
 PREFIXES_BY_MODE = {
@@ -25,7 +24,6 @@ PREFIXES_BY_MODE = {
 }
 """The settings that belong to a mode."""
 IMPLIED_SETTINGS = {**DEFAULTS, AUTH_MODE: "keyFile"}
-PLAIN_VALUE_PATTERN = re.compile(r"[\w/][\w/.,-]*", re.ASCII)
 
 
 def adopt_settings(written: Settings, membership: Membership, node: str) -> dict[str, str]:
@@ -57,19 +55,10 @@ def may_be_shown(name: str, value: str) -> bool:
     return name in KIND_BY_SETTING or is_public(name, value)
 
 
-def format_config(settings: Settings) -> Iterator[str]:
-    """The lines of a configuration file, without the settings that mongod assumes."""
-    opened: list[str] = []
-    for name, value in sorted(settings.items()):
-        if name == "config" or IMPLIED_SETTINGS.get(name) == value:
-            continue
-        *sections, key = map(_quote, name.split("."))
-        for depth, section in enumerate(sections):
-            if opened[: depth + 1] != sections[: depth + 1]:
-                yield f"{'  ' * depth}{section}:"
-        opened = sections
-        yield f"{'  ' * len(sections)}{key}: {_quote(value)}"
-
-
-def _quote(text: str) -> str:
-    return text if PLAIN_VALUE_PATTERN.fullmatch(text) else json.dumps(text, ensure_ascii=False)
+def list_changes(written: Settings, wanted: Settings) -> dict[str, str | None]:
+    """What a file must say differently; None removes a setting. What mongod assumes anyway is not written."""
+    changes: dict[str, str | None] = {}
+    for name in list_differences(wanted, written):
+        is_implied = name in (TLS_MODE, AUTH_MODE) and wanted.get(name) == IMPLIED_SETTINGS[name]
+        changes[name] = None if is_implied else wanted.get(name)
+    return changes

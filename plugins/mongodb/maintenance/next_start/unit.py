@@ -43,6 +43,11 @@ class MongodUnit(api.Immutable, kw_only=True):
     may_change_any_file: bool = False
     """It runs a script before mongod, or gives mongod other files than those of the host."""
 
+    @property
+    def has_other_options(self) -> bool:
+        """Whether its command line has more than the file, and so may overrule that."""
+        return sum(argument.startswith("-") for argument in self.argv) > 1
+
 
 async def read_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit:
     """The first of these units that starts mongod. Raises Refused."""

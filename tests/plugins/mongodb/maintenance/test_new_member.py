@@ -2,9 +2,11 @@
 
 import getpass
 import os
+import re
 import subprocess
 import tempfile
-from functools import partial
+from collections.abc import Sequence
+from functools import partial, reduce
 from pathlib import Path
 from unittest.mock import AsyncMock
 
@@ -13,6 +15,7 @@ from msgspec.structs import replace
 
 from console.api import Preparation
 from console.base.values.text import sanitize
+from console.cluster.snapshot.preparation import FileEdit
 from console.lab.programs import find_mongod
 from plugins._shared.host.root_files import RootFiles
 from plugins.mongodb.maintenance.host import MemberHost
@@ -56,6 +59,10 @@ def new(host: MemberHost, short_dir: Path, monkeypatch: pytest.MonkeyPatch) -> N
     """A user other than root runs the lab's mongod only beside an own process."""
     monkeypatch.setattr(comparison, "FileReader", partial(FileReader, pid=os.getpid()))
     return NewHost(host, Path(tempfile.mkdtemp(dir=short_dir)))
+
+
+def apply_edits(text: str, edits: Sequence[FileEdit]) -> str:
+    return reduce(lambda text, edit: edit.apply(text), edits, text)
 
 
 def list_lines(found: Preparation) -> list[str]:
@@ -121,7 +128,40 @@ async def test_a_file_with_a_password_is_not_printed(new: NewHost) -> None:
     new.config.write_text(f"{new.config.read_text()}  tls:\n    clusterPassword: {KEY}\n")
     found = await new.compare()
     assert KEY not in repr(found)
-    assert "Set replication.replSetName to rs0." in [instruction.text for instruction in found.instructions]
+    assert found.manual_instructions == ()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "# ann\nstorage:\n  dbPath: DATA\n\n# ask\nnet:\n  port: 27017  # old\n  bindIp: 127.0.0.1\n#replication:\n",
+        "# ann\r\nnet: {bindIp: 127.0.0.1}\t# ask first\r\nstorage.dbPath: DATA",
+        "# ann\ndbpath=DATA\nport = 27017 # ask first\n",
+        "storage:\n  dbPath: DATA\nsecurity:\n  # ann\n  keyFile: /etc/key # password: PASSWORD\n",
+    ],
+    ids=["package", "braces", "old format", "removal"],
+)
+async def test_comments_and_order_stay_and_shared_settings_are_copied(new: NewHost, text: str) -> None:
+    text = text.replace("DATA", str(new.folder)).replace("PASSWORD", KEY)
+    new.config.write_text(text, newline="")
+    peer: dict[str, object] = {
+        "operationProfiling": {"slowOpThresholdMs": 50},
+        "setParameter": {"cursorTimeoutMillis": "70000"},
+        "storage": {"dbPath": "/srv/data", "directoryPerDB": True},
+    }
+    found = await new.compare(**peer)
+    assert KEY not in repr(found)
+    assert [each.split()[0] for each in found.deviations] == [
+        "operationProfiling.slowOpThresholdMs",
+        "setParameter.cursorTimeoutMillis",
+    ]
+    [file] = found.corrections.files
+    edited = apply_edits(text, file.edits)
+    assert re.findall(r"# \w.*", edited) == re.findall(r"# \w.*", text)
+    new.config.write_text(edited, newline="")
+    fresh = await new.compare(**peer)
+    assert (fresh.differences, fresh.deviations, fresh.corrections.files) == ((), (), ())
+    assert [each.split()[0] for each in fresh.kept_deviations] == ["storage.dbPath", "storage.directoryPerDB"]
 
 
 async def test_the_file_is_not_replaced_if_the_unit_overrides_it(new: NewHost) -> None:
@@ -134,7 +174,7 @@ async def test_the_file_is_not_replaced_if_the_unit_overrides_it(new: NewHost) -
 @pytest.mark.parametrize("name", ["a" * 300, "a\u202eb"])
 async def test_no_line_is_shown_cut_or_escaped(new: NewHost, name: str) -> None:
     found = await new.compare(name)
-    assert "by hand" in found.instructions[-1].text
+    assert found.instructions[-1].text.startswith("Set replication.replSetName")
     assert "mongod.conf" not in " ".join(list_lines(found))
 
 
@@ -151,7 +191,7 @@ async def test_the_placed_files_leave_no_difference(new: NewHost, monkeypatch: p
     found = await new.compare(ODD_NAME, security={"keyFile": str(key)})
     assert (found.manual_instructions, found.corrections.obstacle) == ((), "")
     for file in found.corrections.files:
-        content = KEY if file.source else "\n".join(file.lines)
+        content = KEY if file.source else apply_edits(new.config.read_text(), file.edits)
         await RootFiles(new.host.shell, "db1").place(file, content.encode())
     fresh = await new.compare(ODD_NAME, security={"keyFile": str(key)})
     assert (fresh.differences, fresh.corrections.files) == ((), ())

@@ -1,0 +1,106 @@
+"""Edits the mongod.conf of a new member. Only the necessary words change; comments and order stay.
+
+A plan has the edits, and not the file, whose comments and other settings may contain secrets.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+
+import yaml
+
+from console import api
+from plugins._shared.mongod_config import compose_config, find_ini_line, parse_ini
+from plugins.mongodb.maintenance.config_text import append_line, find_lines, parse_settings, remove_setting, set_value
+
+from .old_format import OLD_NAME_BY_SETTING, PARAMETER_PREFIX, format_old_value
+
+Changes = Mapping[str, str | None]
+"""The new value of each setting; None removes it."""
+
+PLAIN_VALUE_PATTERN = re.compile(r"[\w/][\w/.,-]*", re.ASCII)
+SSL_NAME_BY_TLS_NAME = {"certificateKeyFile": "PEMKeyFile", "certificateKeyFilePassword": "PEMKeyPassword"}
+"""mongod still reads `net.ssl`, and prints it as `net.tls`. The other names are the same in both."""
+
+
+def plan_edits(text: str, changes: Changes) -> list[tuple[str, str]]:
+    """The description of each edit, and the text after it. Raises Refused if anything else would change."""
+    edit_setting = _edit_old_format if find_ini_line(text) else _edit_yaml
+    versions = []
+    for name, value in changes.items():
+        description = f"comment out {name}" if value is None else f"set {name} to {value}"
+        for edited in edit_setting(text, name, value):
+            versions.append((description, edited))
+            text = edited
+    return versions
+
+
+def _edit_yaml(text: str, name: str, value: str | None) -> Iterator[str]:
+    """The text after each edit."""
+    expected = {key: item for key, item in parse_settings(text).items() if key not in (name, _get_ssl_name(name))}
+    for removed in dict.fromkeys([_get_ssl_name(name), name]):
+        if removed in parse_settings(text) and (removed != name or value is None):
+            *earlier, text = _comment_out(text, removed)
+            yield from (*earlier, text)
+    if value is not None:
+        expected[name] = value
+        text = _set_text(text, name, value)
+        yield text
+    if parse_settings(text) != expected:
+        raise api.Refused(f"{name} cannot be changed without changing another setting")
+
+
+def _get_ssl_name(name: str) -> str:
+    key = name.removeprefix("net.tls.")
+    return name if key == name else f"net.ssl.{SSL_NAME_BY_TLS_NAME.get(key, key)}"
+
+
+def _set_text(text: str, name: str, value: str) -> str:
+    """Within braces, a comma would end a value without quotes."""
+    root = compose_config(text) or yaml.MappingNode("", [])
+    if PLAIN_VALUE_PATTERN.fullmatch(value):
+        edited = set_value(text, root, name, value)
+        if "," not in value or "{" not in re.sub("#.*", "", edited):
+            return edited
+    return set_value(
+        text, root, name, yaml.safe_dump(value, default_style='"', width=2**31, allow_unicode=True).strip()
+    )
+
+
+def _comment_out(text: str, name: str) -> Iterator[str]:
+    """The text after each line of the setting, so that the comments in these lines stay."""
+    root = compose_config(text)
+    assert root
+    if (numbers := find_lines(text, root, name)) is None:
+        yield remove_setting(text, root, name)
+        return
+    lines = text.split("\n")
+    for number in numbers:
+        if lines[number].strip() and not lines[number].lstrip().startswith("#"):
+            lines[number] = f"#{lines[number]}"
+            yield "\n".join(lines)
+
+
+def _edit_old_format(text: str, name: str, value: str | None) -> Iterator[str]:
+    """The same for lines such as `bind_ip = 127.0.0.1`."""
+    is_parameter = name.startswith(PARAMETER_PREFIX)
+    option = "setParameter" if is_parameter else OLD_NAME_BY_SETTING.get(name)
+    if option is None or (value and "#" in value):
+        raise api.Refused(f"{name} cannot be written in the format name=value")
+    prefix = f"{name.removeprefix(PARAMETER_PREFIX)}=" if is_parameter else ""
+    ssl_option = {"tlsCertificateKeyFile": "sslPEMKeyFile"}.get(option, re.sub("^tls", "ssl", option))
+    lines = text.split("\n")
+    is_set = value is None
+    for number, key, old in list(parse_ini(text)):
+        if key not in (option, ssl_option) or not old.startswith(prefix):
+            continue
+        line = lines[number - 1]
+        if key == option and value is not None:
+            start = line.index(old, line.index("=") + 1)
+            line = line[:start] + prefix + format_old_value(name, value) + line[start + len(old) :]
+            is_set = True
+        else:
+            line = f"#{line}"
+        lines[number - 1] = line
+        yield "\n".join(lines)
+    if value is not None and not is_set:
+        yield append_line("\n".join(lines), f"{option} = {prefix}{format_old_value(name, value)}")
