@@ -20,6 +20,7 @@ from .handover import Follower, format_step_down, prepare_sync_sources, require_
 from .history import read_history
 from .journal_copy import MongoJournalCopy
 from .lease import MongoLease
+from .lease_copies import count_remaining_copies
 from .log import parse_log_line
 from .maintenance.access import MemberAccess
 from .maintenance.old_data import OldDataFinder
@@ -86,6 +87,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
             self._users.get_operator_client,
             operator.format_user(self._uri.options),
             partial(format_write_grant, self._users.operator_login, self._uri.options),
+            self._count_lease_copies,
         )
         if settings.operator is None:
             self.lease.set_read_only_client_factory(self._users.get_monitor_client)
@@ -337,6 +339,11 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         maintenance = await list_host_permissions(self._access.context) if use is api.Use.ADMINISTRATOR else []
         tests = [] if use is api.Use.READ_ONLY else await self._list_test_permissions()
         return (roles, *tests, *maintenance)
+
+    def _count_lease_copies(self, primary_address: str) -> int | None:
+        views = [watch.view for watch in self._watches.values()]
+        primary = next((view for view in views if view.address == primary_address), None)
+        return count_remaining_copies(primary, views) if primary else None
 
     async def _find_primary(self) -> str | None:
         """The address of the Primary; if none is known, that of the first member that answers as one.

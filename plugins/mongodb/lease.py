@@ -56,7 +56,10 @@ class MongoLease:
         get_client: ClientGetter,
         user: str,
         build_grant: Callable[[], str],
+        count_copies: Callable[[str], int | None],
     ) -> None:
+        """`count_copies` takes the address of the Primary, and answers as `lease_copies.py` does."""
+        self._count_copies = count_copies
         self._find_primary = find_primary
         self._get_client = get_client
         self._user = user
@@ -69,7 +72,7 @@ class MongoLease:
 
     def set_read_only_client_factory(self, get_client: ClientGetter) -> None:
         """Without an operator's user, the monitoring user can still show what other consoles do."""
-        self._reader = MongoLease(self._find_primary, get_client, self._user, self._build_grant)
+        self._reader = MongoLease(self._find_primary, get_client, self._user, self._build_grant, self._count_copies)
 
     async def look(self) -> api.LeaseView:
         """The lease, holds, freezes and approvals, with one majority read; on failure, the reason.
@@ -244,11 +247,12 @@ class MongoLease:
         if address is None:
             raise api.Refused("no Primary found")
         kept = await self._get_client(address)
+        copies = self._count_copies(address)
         database = kept.client.get_database(
             DATABASE,
             codec_options=CodecOptions(tz_aware=True),
-            read_concern=ReadConcern("majority"),
-            write_concern=WriteConcern("majority"),
+            read_concern=ReadConcern("local" if copies else "majority"),
+            write_concern=WriteConcern(copies or "majority"),
         )
         try:
             async with kept.turns.take():

@@ -69,7 +69,7 @@ def _make_update(document: SharedDocument) -> list[dict[str, Any]]:
 
 
 def _join_pieces(stored: object) -> bytes | None:
-    pieces = stored if isinstance(stored, list) else [stored]
+    pieces: list[Any] = stored if isinstance(stored, list) else [stored]
     return b"".join(pieces) if all(isinstance(piece, bytes) for piece in pieces) else None
 
 

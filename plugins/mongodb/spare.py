@@ -145,7 +145,13 @@ class SpareMemberReader:
         views = [watch.view for watch in self._watches.values()]
         newest = max(views, key=lambda view: (view.itself.writable, view.config_version or 0), default=None)
         addresses = [member.address for member in newest.config] if newest else []
-        nodes = {address: api.node_at(self._layout, address, "member") for address in addresses}
+        # A member may have another name in the configuration than the address at which this console reaches it.
+        connections = {view.itself.address: view.address for view in views}
+        nodes = {
+            address: api.node_at(self._layout, connections.get(address, address), "member")
+            or api.node_at(self._layout, address, "member")
+            for address in addresses
+        }
         return {node.name if node else address: address for address, node in nodes.items()}
 
     async def _read_state(self, spare: api.SpareMember) -> api.SpareMember:

@@ -36,7 +36,7 @@ from console.change.planning.rules.common import check_lease_takeover
 from console.change.sharing.sharing import RunTakenOver
 from console.change.values.events import EventKind, join_sentences
 from console.change.values.plan import describe_blocking_checks
-from console.cluster.replication.write_concern import describe_blocking_losses
+from console.cluster.replication.arbiters import describe_losses_without_lease
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.protocols import Holder, LeaseStore, Refused, Unclear
 
@@ -203,7 +203,7 @@ class ClusterLock:
         """Raises LeaseTaken, Refused or Unclear."""
         run = self._run
         snapshot = self._cluster.poller.snapshot()
-        if not snapshot.lease and (losses := describe_blocking_losses(snapshot.replica_set)):
+        if not snapshot.lease and (losses := describe_losses_without_lease(snapshot)):
             raise Refused(losses)  # an attempt would prolong the outage, and leave a claim that blocks the next change
         has_restarted = run.is_in_background and run.plan.effect.is_temporary  # a stop of its target is a fault now
         self._lease = await HeldLease.acquire(

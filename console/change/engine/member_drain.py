@@ -1,6 +1,6 @@
 """Waits for the long work of a member before a run takes it away, and finds out what a step-down has cut off.
 
-1. The run waits for long reads before a member steps down, stops or is removed, and then for long writes before a
+1. The run waits for long reads before a member stops or is removed, and then for long writes before a
    step-down. It never ends one, and it does not wait if its plan says so.
 2. It waits before the first step that can move the Primary. A raised priority would call an election during the wait.
 3. If the first read fails, there is no wait: the plan has warned of that. A later failed read does not end a wait.
@@ -57,7 +57,8 @@ class MemberDrain:
         """The waits that are due before this step. Each is planned when the one before it has ended."""
         plan = self._run.plan
         steps = _list_steps_that_follow_at_once(plan.steps[number - 1 :])
-        for question in long_reads.list_client_questions(steps) if long_reads.waits_for_reads(plan) else ():
+        waits_for_reads = long_reads.waits_for_reads(plan) and long_reads.list_leaving_nodes(plan.steps[number - 1 :])
+        for question in long_reads.list_client_questions(steps) if waits_for_reads else ():
             snapshot = self._poller.snapshot()
             member = snapshot.find_member(question.node) or snapshot.find_member_of_service(question.node)
             if member and self._is_first_wait(question):

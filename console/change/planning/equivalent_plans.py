@@ -19,8 +19,9 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
-from console.change.actions.members.candidate import MAX_VOTERS
 from console.change.actions.members.configuration import check_reconfig, check_write_concern, list_even_voter_risks
+from console.change.actions.members.remove_member import keep_other_votes
+from console.change.actions.members.votes import check_voter_limit
 from console.change.actions.nodes.service import ABSENCE_PARAMETER, can_redirect_traffic, find_node
 from console.change.actions.pools.checks import check_health
 from console.change.actions.pools.servers import list_exact_state_options
@@ -168,7 +169,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
             member = self.predicted.find_member(address)
             if member and member.configured:
                 if config is None or config.votes < member.votes:
-                    yield self._make_plan("remove-member", member.name)
+                    yield self._make_plan("remove-member", member.name, keep_other_votes(self.predicted))
                 elif config.votes > member.votes:
                     yield self._plan_vote(op)
                 elif config.priority != member.priority:
@@ -187,14 +188,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
     def _plan_vote(self, op: Reconfigure) -> Plan:
         """One more working voter takes nothing away, but the other voters may have changed during its sync."""
         voters = sum(config.votes for config in op.after)
-        limit = Check(
-            name="voting members afterwards",
-            ok=voters <= MAX_VOTERS,
-            actual=str(voters),
-            expected=f"at most {MAX_VOTERS}",
-            fix="remove another voting member first",
-        )
-        checks = (limit, *check_write_concern(self.observed.replica_set, op.after))
+        checks = (check_voter_limit(op.after), *check_write_concern(self.observed.replica_set, op.after))
         was_safe = self.plan.impact.grade is SafetyGrade.SAFE
         impact = (
             grade_operation(self.predicted, op, "replica_set", list_even_voter_risks(voters))

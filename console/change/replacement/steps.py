@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names
 from console.change.actions.members.member_settings import choose_parameters_like, describe_special_settings
+from console.change.actions.members.remove_member import keep_other_votes
 from console.change.actions.pools.add_server import LIKE_PARAMETER, list_backends_without_server
 from console.change.operations.members.member_state import HEALTHY_STATES
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
@@ -119,7 +120,7 @@ def _add_member(snapshot: Snapshot, pair: NodePair, old: MemberConfig | None) ->
     if not (member.up and member.state in HEALTHY_STATES):
         return replace(step, obstacle=f"{name} is {member.state}. Wait until it is SECONDARY; see `logs {name}`.")
     if not member.votes and old and old.votes:
-        return replace(step, obstacle=f"{name} has no vote. Run `remove-member {name}`, so that it is added again.")
+        return replace(step, obstacle=f"{name} has no vote. Run `set-priority {name}` to give it one.")
     return replace(step, is_done=True)
 
 
@@ -143,6 +144,7 @@ def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[
     member = snapshot.find_member(name)
     is_removed = not is_in_use(snapshot, name, "member")
     removal = ReplacementStep(f"Remove the member {name}", is_removed, "remove-member", name)
+    removal = replace(removal, parameters=keep_other_votes(snapshot))  # its successor gets the vote
     if member and member.writable:
         note = f"{name} is the Primary, so it steps down first."
         yield replace(removal, action="step-down", note=note)

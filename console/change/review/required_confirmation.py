@@ -7,7 +7,8 @@ from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
 from console.cluster.identity.typed_names import list_named_nodes
 from console.cluster.layout import Layout
-from console.cluster.replication.write_concern import describe_blocking_locks, describe_blocking_losses
+from console.cluster.replication.arbiters import describe_losses_without_lease
+from console.cluster.replication.write_concern import describe_blocking_locks
 from console.cluster.snapshot import Snapshot
 
 
@@ -63,7 +64,7 @@ def find_required_confirmation(
 ) -> RequiredConfirmation:
     """`own_run` is the interrupted run that continues: its own lease and change are no obstacle."""
     replica_set = snapshot.replica_set
-    problem = describe_blocking_locks(replica_set) or snapshot.lease_error or describe_blocking_losses(replica_set)
+    problem = describe_blocking_locks(replica_set) or snapshot.lease_error or describe_losses_without_lease(snapshot)
     if uses_lease and problem:
         if find_action(plan.action).needs_lease(plan, snapshot):
             refusal = f"Not possible without the lease: {problem}"

@@ -10,7 +10,18 @@ from console.base.values.freshness import is_fresh
 from console.base.values.immutable import Immutable
 from console.change.values.client_impact import read_service
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions
-from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
+from console.cluster.replication.arbiters import is_stopped_beside_arbiter
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Balancer,
+    Health,
+    Member,
+    MemberState,
+    PoolMember,
+    Snapshot,
+    SuccessState,
+)
 
 SERVING_STATE = "serves"
 BALANCER_UP_STATE = "answers"
@@ -112,7 +123,10 @@ def list_outside_changes(before: Mapping[str, Any], now: Mapping[str, Any], chan
 def list_service_regressions(before: Mapping[str, Any], snapshot: Snapshot) -> list[str]:
     """What clients get that is worse than in a stored state; nothing if an earlier version has stored no outcomes."""
     outcomes = ServiceOutcomes.decode(before.get("outcomes"))
-    return list_regressions(outcomes, ServiceOutcomes.from_snapshot(snapshot)) if outcomes else []
+    # The stop of that member was confirmed with the harm that majority writes wait.
+    is_announced = is_stopped_beside_arbiter(snapshot) and snapshot.availability.writes.result is not SuccessState.NO
+    ignored = ("writes",) if is_announced else ()
+    return list_regressions(outcomes, ServiceOutcomes.from_snapshot(snapshot), ignored) if outcomes else []
 
 
 def list_stale_nodes(snapshot: Snapshot) -> list[str]:

@@ -21,6 +21,7 @@ from console.change.runbook import certificates, server_conditions
 from console.change.runbook.cluster_state import STALE_STATE, list_stale_nodes
 from console.change.runbook.machines import check_no_takeover, check_out_of_service
 from console.change.values.plan import Check
+from console.cluster.replication.arbiters import has_no_spare_beside_arbiter
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.site_model.site import count_serving_servers
@@ -125,6 +126,13 @@ def _check_member_redundancy(snapshot: Snapshot) -> Check:
     return Check(name=name, ok=quorum.tolerated_losses >= 1, actual=value, expected="at least 1")
 
 
+def _check_no_spare_beside_arbiter(snapshot: Snapshot) -> Check:
+    """In such a set, the plan of each stop names what waits meanwhile, and needs the name of the cluster."""
+    has_no_spare = has_no_spare_beside_arbiter(snapshot.replica_set)
+    actual = "an arbiter, and no spare member with data" if has_no_spare else "no arbiter, or a spare member with data"
+    return Check(name="replica set", ok=has_no_spare, actual=actual, expected="an arbiter in place of a spare member")
+
+
 def _check_server_redundancy(snapshot: Snapshot) -> Check:
     spare = max(0, count_serving_servers(snapshot) - 1)
     name = "application servers that can fail while service continues"
@@ -211,6 +219,7 @@ CONDITIONS: Mapping[str, Condition] = {
     "one primary": _check_one_primary,
     "no primary": _check_no_primary,
     "one member can fail": _check_member_redundancy,
+    "arbiters leave no spare member": _check_no_spare_beside_arbiter,
     "one app server can fail": _check_server_redundancy,
     "nothing critical": _check_findings,
     "every balancer answers": _check_balancers,

@@ -12,6 +12,7 @@ from console.base.values.text import join_names
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, RunState
 from console.change.journal.stage_numbers import get_rolled_back_key
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER, MEANWHILE
 from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.review.shown_plan import PlanningSession, ShownPlan
 from console.change.runbook.error import RunbookError
@@ -146,6 +147,8 @@ class StageTask(Immutable, kw_only=True):
         }
         if self.stage.downtime:
             filled_in[DOWNTIME_PARAMETER] = "yes"
+        if self.stage.measure and self.stage.action == "step-down":  # a drill restores the priority that it lowers
+            filled_in.setdefault(KEEP_AWAY_PARAMETER.name, MEANWHILE)
         return {name: value for name, value in filled_in.items() if value != "" or not self.stage.parameters[name]}
 
     def _make_command_parameters(self) -> dict[str, ParameterValue]:

@@ -8,6 +8,7 @@ from console.base.values.text import join_names
 from console.change.actions.nodes import run_command
 from console.change.journal import RunState
 from console.change.journal.stage_numbers import get_rolled_back_key
+from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
 from console.change.planning.registry import find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
@@ -16,6 +17,7 @@ from console.change.runbook.machines import ROLE_BY_SELECTOR
 from console.change.runbook.operator import find_task
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import SELECTORS
+from console.change.takeover.released_runbooks import is_released_runbook
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Snapshot
@@ -25,7 +27,7 @@ from console.config.locations import find_runbooks
 def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, snapshot: Snapshot) -> None:
     """Raises PlanError or RunbookError unless this console has the same runbook, and knows its targets."""
     runbook = progress.runbook
-    if not is_batch_runbook(runbook) and not _is_installed(runbook, config_dir):
+    if not (is_batch_runbook(runbook) or is_released_runbook(runbook.text) or _is_installed(runbook, config_dir)):
         raise PlanError(
             f"you have no runbook with the same content as {runbook.path.name}. Get it from {progress.operator}, "
             f"and put it into {config_dir / 'runbooks'}, under another name if you already have such a runbook"
@@ -64,7 +66,13 @@ def check_parameters_match_stage(progress: RunbookProgress, key: str, plan: Plan
     proposed = {
         parameter.name: plan.parameters[parameter.name] for parameter in action.parameters if parameter.propose_value
     }
-    if task and action.parse_parameters(proposed | task.parameters) != action.parse_parameters(plan.parameters):
+    if task is None:
+        return
+    wanted = proposed | task.parameters
+    if task.stage.measure and KEEP_AWAY_PARAMETER.name not in task.stage.parameters:
+        # Up to 0.8.0, a drill had the default of its action.
+        wanted |= {name: value for name, value in plan.parameters.items() if name == KEEP_AWAY_PARAMETER.name}
+    if action.parse_parameters(wanted) != action.parse_parameters(plan.parameters):
         raise PlanError(f"it has other options than stage {key} of the runbook")
 
 

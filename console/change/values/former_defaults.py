@@ -15,6 +15,7 @@ UNSTORED_OPTIONS: Options = {
     "long-writes": "ask",
     "persist": "no",
     "sticky": "keep",
+    "vote-to": "none",
 }
 """The values that a stored plan has if it does not name these options."""
 FORMER_DEFAULTS: Options = {**UNSTORED_OPTIONS, "absence": 120.0, "period": 60, "votes": 1}

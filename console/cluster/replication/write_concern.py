@@ -22,6 +22,7 @@ LOWER_WRITE_CONCERN_COMMAND = (
     'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
 )
 """Without a write concern of its own, the command would wait for the old default."""
+SET_ONE_COPY_COMMAND = "db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: 1}})"
 IMPLICIT_DEFAULT_MIN_VERSION = 5
 """The first major version that derives it from the configuration."""
 

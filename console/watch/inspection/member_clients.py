@@ -17,7 +17,13 @@ from console.base.values.reason import describe_timeout
 from console.base.values.text import sanitize
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.machines import is_same_machine
-from console.cluster.snapshot.member_clients import MIN_LONG_READ_S, ConnectedClient, MemberClients, OpenRead
+from console.cluster.snapshot.member_clients import (
+    MAX_CURSOR_PAUSE_S,
+    MIN_LONG_READ_S,
+    ConnectedClient,
+    MemberClients,
+    OpenRead,
+)
 from console.ports.protocols import Refused
 
 COMPARISON_PAUSES_S = (0.0, 0.25)
@@ -65,7 +71,12 @@ async def read_member_clients(plugin: ListsClients, snapshot: Snapshot, member: 
         problem = describe_timeout(LIST_TIMEOUT_S)
     except Refused as refusal:
         problem = str(refusal)
-    found = MemberClients(long_reads=tuple(long_reads), direct_clients=tuple(direct), comparison_problem=problem)
+    found = MemberClients(
+        long_reads=tuple(read for read in long_reads if read.idle_s < MAX_CURSOR_PAUSE_S),
+        forgotten_cursors=tuple(read for read in long_reads if read.idle_s >= MAX_CURSOR_PAUSE_S),
+        direct_clients=tuple(direct),
+        comparison_problem=problem,
+    )
     return sanitize(found)
 
 

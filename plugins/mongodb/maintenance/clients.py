@@ -45,6 +45,7 @@ READ_PIPELINE: list[Document] = [
         "$project": {
             **dict.fromkeys((*REPORTED_FIELDS, "cursor.createdDate"), True),
             "microsecs_running": {"$max": [0, "$microsecs_running", CURSOR_AGE_US_EXPR]},
+            "idle_ms": {"$max": [0, {"$subtract": ["$$NOW", "$cursor.lastAccessDate"]}]},
         }
     },
     {"$sort": {"microsecs_running": -1}},
@@ -116,6 +117,7 @@ def _parse_idle_cursor(entry: Document, groups: Sequence[Document]) -> OpenRead:
         has_cursor=True,
         user=next((user["user"] for _, user in logins), ""),
         possible_clients=tuple(map(_parse_client, owners)),
+        idle_s=entry["idle_ms"] / 1000,
     )
 
 

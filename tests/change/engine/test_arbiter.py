@@ -13,6 +13,7 @@ from console.change.runbook.library import load_runbook
 from console.session import Session
 from plugins.memory import World
 from tests.change.engine.runs import finish, read_kinds, read_plan, start_as_person
+from tests.change.refusals import warned
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import NO_CONFIG
 
@@ -76,3 +77,30 @@ async def test_the_runbook_replaces_the_member(session: Session, world: World) -
     assert ended.progress.result.is_completed, operator.problems
     assert world.members == ("db1", "db3", "db4")
     assert read_kinds(session).count("lease.degraded") == 1
+
+
+@pytest.mark.parametrize("target", ["db1", "db2"])
+async def test_a_member_with_data_is_restarted_with_a_typed_name(session: Session, world: World, target: str) -> None:
+    world.write_concern = 1
+    plan = await read_plan(session, "restart", target)
+    assert (plan.blocking_checks, plan.text_to_type) == ((), session.cluster)
+    assert f'writes with w: "majority" wait until {target} is back' in warned(plan)
+    await finish(await start_as_person(session, "restart", target))
+
+
+async def test_a_member_that_was_stopped_starts_under_the_lease_with_its_priority(
+    session: Session, world: World
+) -> None:
+    world.write_concern = 1
+    world.configure((replace(world.config[0], priority=2.0), *world.config[1:]))
+    await finish(await start_as_person(session, "stop", "db1"))
+    assert (await read_plan(session, "restart", "db2")).blocking_checks
+    await finish(await start_as_person(session, "start", "db1"))
+    assert (world.primary, world.config[0].priority) == ("db1", 2.0)
+    assert "lease.degraded" not in read_kinds(session)
+
+
+async def test_no_member_is_stopped_if_all_writes_would_wait(session: Session, world: World) -> None:
+    world.write_concern = "majority"
+    [check] = (await read_plan(session, "restart", "db2")).blocking_checks
+    assert "defaultWriteConcern: {w: 1}" in check.fix

@@ -98,7 +98,7 @@ async def test_a_member_that_leaves_ends_its_long_reads_only_if_it_is_told_to(
 
 
 @pytest.mark.parametrize("has_ended", [False, True])
-@pytest.mark.parametrize(("action", "target"), [("step-down", "db1"), ("restart", "db2"), ("remove-member", "db2")])
+@pytest.mark.parametrize(("action", "target"), [("restart", "db1"), ("restart", "db2"), ("remove-member", "db2")])
 async def test_a_run_waits_for_a_long_read_and_changes_nothing_if_it_gives_up(
     session: Session, world: World, action: str, target: str, has_ended: bool
 ) -> None:
@@ -112,6 +112,17 @@ async def test_a_run_waits_for_a_long_read_and_changes_nothing_if_it_gives_up(
     else:
         run.answer("undo")
         assert "`--long-reads cut-off`. No changes were made" in await finish(run, Outcome.FAILED)
+
+
+async def test_a_step_down_waits_for_no_read(session: Session, world: World) -> None:
+    world.open_reads["db1"].append(EXPORT)
+    await finish(await start_as_person(session, "step-down", "db1"))
+
+
+async def test_a_stop_names_a_forgotten_cursor_and_does_not_wait_for_it(session: Session, world: World) -> None:
+    world.open_reads["db1"].append(replace(EXPORT, duration_s=95.0, idle_s=90.0))
+    assert "idle cursors on db1: a cursor on shop.users" in warned(await make_plan(session, "restart", "db1"))
+    await finish(await start_as_person(session, "restart", "db1"))
 
 
 async def test_a_missing_privilege_is_one_warning(session: Session) -> None:

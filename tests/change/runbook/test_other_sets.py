@@ -55,10 +55,6 @@ REFUSALS = {
     ("decommission", "arbiter"): "remove the member: other members that can become Primary: none",
     ("failover-drill", "arbiter"): NO_MEMBER_CAN_FAIL,
     ("replace-member", "arbiter"): NO_MAJORITY_WRITE,
-    ("rolling-patch", "arbiter"): NO_MEMBER_CAN_FAIL,
-    ("rolling-restart", "arbiter"): NO_MEMBER_CAN_FAIL,
-    ("upgrade-mongodb", "arbiter"): NO_MEMBER_CAN_FAIL,
-    ("vertical-resize", "arbiter"): NO_MEMBER_CAN_FAIL,
     **{("renew-site-certificate", kind): "no probe has an https URL" for kind in SETS},
 }
 RESTARTING_RUNBOOKS = ("rolling-patch", "rolling-restart", "upgrade-mongodb", "vertical-resize")
@@ -110,6 +106,12 @@ def list_restarted_members(cluster: World) -> list[str]:
     return [line.partition(":")[0] for line in cluster.command_log if "systemctl start db" in line]
 
 
+def _order_restarts(cluster: World, name: str, kind: str) -> list[str]:
+    if kind == "arbiter":
+        return ["db2", "db1"] if name == "vertical-resize" else ["db3", "db2", "db1"]
+    return [*cluster.members[1:], "db1"]
+
+
 @pytest.mark.parametrize("kind", SETS)
 @pytest.mark.parametrize("name", find_runbooks(BUNDLED_RUNBOOKS_DIR))
 async def test_a_runbook_runs_or_is_refused_for_a_true_reason(tmp_path: Path, name: str, kind: str) -> None:
@@ -123,7 +125,7 @@ async def test_a_runbook_runs_or_is_refused_for_a_true_reason(tmp_path: Path, na
         assert (outcome, problems) == ("done", [])
         assert cluster.find_config(cluster.primary).priority > 0
         if name in RESTARTING_RUNBOOKS:
-            assert list_restarted_members(cluster) == [*cluster.members[1:], "db1"]
+            assert list_restarted_members(cluster) == _order_restarts(cluster, name, kind)
 
 
 @pytest.mark.parametrize("name", RESTARTING_RUNBOOKS)

@@ -37,17 +37,19 @@ def test_plans_name_the_clients_that_fail_and_no_others(tmp_path: Path) -> None:
         is_long = {"appName": "report", "command.find": "items", "secs_running": {"$gt": MIN_LONG_READ_S}}
         wait_for_mongodb(lambda: database.root.admin.command({"currentOp": 1, **is_long})["inprog"])
 
-        [wait] = [line for line in database.call("plan", "step-down").splitlines() if "The run first waits" in line]
-        assert [name for name in CLIENT_NAMES if name in wait] == ["export", "report"]
-        step_down = database.call("plan", "step-down", *NO_WAIT)
+        step_down = database.call("plan", "step-down")
+        assert "The run first waits" not in step_down
         assert f"clients that connect only to db1: billing at {HOST}; any writes" in step_down
         assert "long reads" not in step_down
-        database.call("run", "step-down", *NO_WAIT, "--reason", "test", "--yes")
+        database.call("run", "step-down", "--reason", "test", "--yes")
         with pytest.raises(NotPrimaryError):
             billing.insert_one({})
         assert not report.done()
         assert len([next(cursor) for _ in range(5)]) == 5
 
+        [wait] = [line for line in database.call("plan", "remove-member", "db1").splitlines() if "first waits" in line]
+        assert [name for name in CLIENT_NAMES if name in wait] == ["export", "report"]
+        next(cursor)
         removal = database.call("plan", "remove-member", "db1", *NO_WAIT)
         [warning] = {line.partition("long reads on db1: ")[2] for line in removal.splitlines()} - {""}
         assert "a cursor on vault.items (user reader, " in warning

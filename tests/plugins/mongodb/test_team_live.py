@@ -127,6 +127,7 @@ async def measure_runbook(members: MongodSet, folder: Path, stage_count: int) ->
         return sum(len(bson.encode(entry)) for entry in entries)
 
 
+@pytest.mark.timeout(600)
 async def test_a_runbook_writes_to_the_oplog_in_proportion_to_its_stages(tmp_path: Path) -> None:
     with mongod_set(tmp_path) as members:
         short_bytes = await measure_runbook(members, tmp_path / "short", 2)

@@ -11,9 +11,11 @@ from console.change.actions.members import configuration as members
 from console.change.actions.members.candidate import check_kernel, check_set_can_grow, check_spare_can_join
 from console.change.actions.members.elections import add_hand_back
 from console.change.actions.members.member_settings import make_member_config
+from console.change.actions.members.remove_member import keep_other_votes
 from console.change.actions.members.tag_checks import check_tags, list_client_notes
+from console.change.actions.members.votes import make_vote_steps
 from console.change.actions.preparation import begin_with_preparation, make_preparation_steps
-from console.change.operations.members.configuration_proofs import HasReplicaSetConfig, MemberSynced
+from console.change.operations.members.configuration_proofs import MemberSynced
 from console.change.operations.members.member_state import HEALTHY_STATES, check_member_state
 from console.change.operations.members.sync_checks import describe_sync_duration
 from console.change.operations.nodes.preparation import restarts_new_node
@@ -22,12 +24,11 @@ from console.change.values.action import (
     Action,
     Parameter,
     ParameterValue,
+    ReverseAction,
     make_deadline_parameters,
-    make_reversal_finder,
 )
 from console.change.values.listing import format_sizes
 from console.change.values.plan import Check, Plan, PlanError, Step, make_wait_step
-from console.cluster.configuration import MemberConfigs
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.prediction import simulate_member_added
 from console.cluster.replication.reachability import is_unreachable_by_all
@@ -186,29 +187,9 @@ def _make_steps(snapshot: Snapshot, spare: SpareMember, wanted: MemberConfig, de
         stable_for_s=1.0,
         timeout_choices=CHOICES_ON_TIMEOUT,
     )
-    return add_step, sync_step, *(_make_vote_steps(spare, without_vote, wanted.priority) if wanted.votes else ())
-
-
-def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs, priority: float) -> tuple[Step, ...]:
-    """The steps that give it its vote, at the current Primary, which refuses if the configuration has changed."""
-    voting = members.replace_member_config(without_vote, spare.address, votes=1, priority=priority)
-    expected = f"{spare.name} has an active vote and priority {priority:g}"
-    proof = HasReplicaSetConfig(expected, voting, required_voter=spare.address)
-    voters = [config for config in without_vote if config.votes]
-    if not priority or sum(not config.arbiter for config in voters) > len(voters) // 2:
-        title: str = Abridged(f"give {spare.name} its vote and priority {priority:g}", f"give {spare.name} its vote")
-        return (members.make_reconfig_step(title, expected, without_vote, voting, proof=proof),)
-    # With arbiters it could be elected without the newest writes: MongoDB requires the vote before the priority.
-    vote_only = members.replace_member_config(without_vote, spare.address, votes=1)
-    vote_active = f"{spare.name} has an active vote"
-    vote_proof = HasReplicaSetConfig(vote_active, vote_only, required_voter=spare.address)
-    title = f"give {spare.name} its vote"
-    return (
-        members.make_reconfig_step(title, vote_active, without_vote, vote_only, proof=vote_proof),
-        members.make_reconfig_step(
-            f"give {spare.name} priority {priority:g}", expected, vote_only, voting, proof=proof
-        ),
-    )
+    if not wanted.votes:
+        return add_step, sync_step
+    return add_step, sync_step, *make_vote_steps(spare.name, spare.address, without_vote, wanted.priority)
 
 
 def _list_risks(snapshot: Snapshot, spare: SpareMember, votes: int) -> Iterator[Risk]:
@@ -243,6 +224,10 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     return ACTION.make_plan(snapshot, plan.target, select_resume_parameters(plan)).checks
 
 
+def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction:
+    return ReverseAction(action="remove-member", target=plan.target, parameters=tuple(keep_other_votes(before).items()))
+
+
 ACTION = Action(
     name="add-secondary",
     description="Add a spare member to the replica set, with or without a vote, and wait for its initial sync",
@@ -251,7 +236,7 @@ ACTION = Action(
     new_node_role="member",
     question_types=(NewMemberQuestion,),
     draft_plan=make_plan,
-    find_reversal=make_reversal_finder("remove-member"),
+    find_reversal=_find_reversal,
     capabilities=(Reconfigures,),
     parameters=PARAMETERS,
     list_targets=lambda snapshot: tuple(spare.name for spare in snapshot.spare_members),

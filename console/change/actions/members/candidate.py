@@ -7,6 +7,7 @@ from console.base.values.address import get_dns_domain, is_ip, split
 from console.base.values.freshness import MAX_SPARE_MEMBER_AGE_S, describe_last_observation, get_reason
 from console.base.values.reason import Reason, ReasonCode, classify
 from console.base.values.text import join_names, parse_digits
+from console.change.actions.members.votes import MAX_VOTERS
 from console.change.operations.members.fixes import UNREAD_FIX
 from console.change.operations.members.spare_version import check_version
 from console.change.operations.members.sync_checks import (
@@ -21,7 +22,6 @@ from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot, Spare
 from console.cluster.snapshot.questions import NewMemberQuestion
 
 MAX_CLOCK_SKEW_S = 5.0
-MAX_VOTERS = 7
 MAX_MEMBERS = 50
 START_FIX = "start it with its address in bindIp, and with the set name, TLS settings and key file of the members"
 SILENCE_FIX = "try again; if this stays, check that the hosts run, and that no firewall drops the packets"
@@ -33,6 +33,7 @@ def check_spare_can_join(snapshot: Snapshot, spare: SpareMember, votes: int) -> 
     replica_set = snapshot.replica_set
     members = [member for member in replica_set.members if member.configured]
     yield _check_active_votes(members)
+    yield _check_loopback(members, spare)
     yield _check_health(spare)
     if spare.health is not Health.UP:  # all else about it is unknown
         yield _check_connections(members, spare)
@@ -44,7 +45,6 @@ def check_spare_can_join(snapshot: Snapshot, spare: SpareMember, votes: int) -> 
     yield _check_identity(members, spare)
     yield from _check_short_name(members, spare)
     yield _check_connections(members, spare)
-    yield _check_loopback(members, spare)
     yield check_version(replica_set.primary, spare)
     yield _check_compatibility(replica_set.primary, spare)
     yield _check_clock(spare)
@@ -221,15 +221,30 @@ def _check_connections(members: list[Member], spare: SpareMember) -> Check:
 
 
 def _check_loopback(members: list[Member], spare: SpareMember) -> Check:
-    local = [m.name for m in members if _is_local(m.address)]
+    local = [m for m in members if _is_local(m.address)]
     is_local = _is_local(spare.address)
+    named = "" if is_local else "".join(f"{m.name} is named {m.address}, " for m in local)
+    fix = f"correct `address` of {spare.name} in the cluster file"
+    if local and not is_local:
+        fix = _suggest_host_names(local)
     return Check(
         name="members with a loopback address",
         ok=len(local) == (len(members) if is_local else 0),
-        actual=f"{len(local)} of {len(members)}; {spare.address} is {'one' if is_local else 'not one'}",
+        actual=f"{len(local)} of {len(members)}; {named}{spare.address} is {'one' if is_local else 'not one'}",
         expected="all or none, as MongoDB refuses a mixture",
-        fix=f"correct `address` of {spare.name} in the cluster file",
+        fix=fix,
     )
+
+
+def _suggest_host_names(local: list[Member]) -> str:
+    """A set that was initiated without a host name calls its member `localhost`, which no other host can reach."""
+    port = split(local[0].address)[1]
+    renaming = f'c = rs.conf(); c.members[0].host = "HOST:{port}"; rs.reconfig(c)'
+    if len(local) > 1:  # MongoDB accepts the new names only all at once, and that needs force
+        hosts = 'c.members.forEach(m => m.host = m.host.replace(/.*:/, "HOST:"))'
+        renaming = f"c = rs.conf(); {hosts}; rs.reconfig(c, {{force: true}})"
+    names = join_names(member.name for member in local)
+    return f"rename {names} in mongosh, with a HOST that is in its bindIp and that other hosts can reach: {renaming}"
 
 
 def _check_compatibility(primary: Member | None, spare: SpareMember) -> Check:

@@ -2,7 +2,8 @@
 
 1. Before such a member steps down, stops or starts, it gets the priority of the next Primary. MongoDB calls an election
    only for a higher one. Unlike a freeze, that survives a restart. Unlike priority 0, the member can still take over.
-2. When it works again after a stop, it gets its priority back, and the Primary steps down in its favour.
+2. When it works again after a stop, it gets its priority back, and the Primary steps down in its favour. The
+   step-down of a drill is followed by that at once.
 3. If the replica set cannot be reconfigured now, the plan names the election. A step-down is then not safe, because the
    Primary would not stay moved.
 
@@ -27,6 +28,7 @@ from console.change.values.operation import list_lasting_freezes
 from console.change.values.plan import Plan, Step, make_wait_step
 from console.cluster.fault_tolerance.impact import RiskKind
 from console.cluster.prediction import replace_member
+from console.cluster.replication.arbiters import is_stopped_beside_arbiter
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.successors import find_preferred_member, list_electable_members
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
@@ -86,7 +88,9 @@ def _find_reconfiguration_obstacle(snapshot: Snapshot) -> str:
     """Why no priority can be changed and recorded now; empty if one can."""
     if failed := [check for check in members.check_reconfig(snapshot.replica_set) if not check.ok]:
         return failed[0].describe()
-    return snapshot.lease_error if measure_quorum(snapshot.replica_set).can_write else "writes are not acknowledged"
+    # A start gives the priority back only when its member has caught up.
+    can_write = measure_quorum(snapshot.replica_set).can_write or is_stopped_beside_arbiter(snapshot)
+    return snapshot.lease_error if can_write else "writes are not acknowledged"
 
 
 def _predict_elections(snapshot: Snapshot, plan: Plan) -> Snapshot:
@@ -119,7 +123,8 @@ def _restore_priority(plan: Plan, snapshot: Snapshot, member: Member, *, ends_st
         return add_hand_back(plan, snapshot, member.name, hold.original_priority)
     is_lowered = any(step.keeps_away for step in plan.steps)
     is_started = any(step.op.started_service for step in plan.steps)
-    return add_hand_back(plan, snapshot, member.name, member.priority) if is_lowered and is_started else plan
+    stays_stopped = any(step.op.stopped_service for step in plan.steps) and not is_started
+    return add_hand_back(plan, snapshot, member.name, member.priority) if is_lowered and not stays_stopped else plan
 
 
 def add_hand_back(plan: Plan, snapshot: Snapshot, name: str, priority: float) -> Plan:

@@ -1,4 +1,4 @@
-"""set-priority: change which member is preferred as Primary."""
+"""set-priority: change which member is preferred as Primary, and give or remove the vote that this needs."""
 
 from collections.abc import Mapping
 
@@ -7,7 +7,10 @@ from msgspec.structs import replace
 from console.base.values.caveat import Caveat, CaveatCode
 from console.change.actions.members import configuration as members
 from console.change.actions.members import step_down
+from console.change.actions.members.remove_member import check_remaining
+from console.change.actions.members.votes import check_can_vote, check_voter_limit, make_vote_steps
 from console.change.journal.record import format_user_at_host
+from console.change.operations.members.stop_checks import mark_outdated_members_unknown
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -16,12 +19,14 @@ from console.change.values.action import (
     ParameterValue,
     ReverseAction,
 )
-from console.change.values.plan import Check, Plan, merge_checks
+from console.change.values.plan import Check, Plan, PlanError, merge_checks
 from console.cluster.replication.successors import find_preferred_member, list_electable_members
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures
 
+KEEP = "keep"
+REMOVE = "remove"
 PARAMETERS = (
     Parameter(
         name="priority",
@@ -31,6 +36,15 @@ PARAMETERS = (
         minimum=0,
         maximum=1000,
     ),
+    Parameter(
+        name="vote",
+        value_type=str,
+        default=KEEP,
+        description="With priority 0, whether the member keeps its vote. A priority above 0 gives it one",
+        choices=(KEEP, REMOVE),
+        is_rare=True,
+        omit_default_from_plan=True,
+    ),
 )
 
 
@@ -38,20 +52,24 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """One reconfiguration, and a step-down if another member than the Primary then has the highest priority."""
     member = members.find_member(snapshot, target)
     priority = float(parameters["priority"])
-    before = members.get_member_configs(snapshot)
-    after = members.replace_member_config(before, member.address, priority=priority)
-    title = f"set the priority of {member.name} to {priority:g} (now {member.priority:g})"
-    step = members.make_priority_step(title, snapshot, member, priority)
-    plan = Plan(
-        title=f"Set the priority of {member.name} to {priority:g}",
-        checks=(*members.check_reconfig(snapshot.replica_set, after), *_check_priority(snapshot, member, priority)),
-        steps=() if member.priority == priority else (step,),
+    removes_vote = parameters.get("vote") == REMOVE
+    if removes_vote and priority:
+        raise PlanError("a member without a vote must have priority 0; give --priority 0", parameter="vote")
+    if removes_vote and member.votes:
+        plan = _plan_vote_removal(snapshot, member)
+    elif priority and not member.votes:
+        plan = _plan_new_vote(snapshot, member, priority)
+    else:
+        plan = _plan_priority(snapshot, member, priority)
+    plan = replace(
+        plan,
+        checks=(*plan.checks, *_check_priority(snapshot, member, priority)),
         state_fingerprint=members.make_state_fingerprint(snapshot),
         notes=_describe_takeover(snapshot, member, priority),
     )
-    if plan.steps and (handover := _plan_handover(step.op.predict_snapshot(snapshot))):
+    if plan.steps and (handover := _plan_handover(plan.steps[-1].op.predict_snapshot(snapshot))):
         checks = tuple(merge_checks(plan.checks, handover.checks))
-        plan = replace(plan, checks=checks, steps=(step, *handover.steps), notes=handover.notes)
+        plan = replace(plan, checks=checks, steps=(*plan.steps, *handover.steps), notes=handover.notes)
     hold = snapshot.find_priority_hold(member.name)
     if hold is None or not plan.steps:
         return plan
@@ -59,6 +77,56 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         plan,
         notes=(f"This ends the hold of {member.name}: {hold.describe()}", *plan.notes),
         overridden_hold_owner="" if hold.owner == format_user_at_host() else hold.owner,
+    )
+
+
+def _plan_priority(snapshot: Snapshot, member: Member, priority: float) -> Plan:
+    title = f"set the priority of {member.name} to {priority:g} (now {member.priority:g})"
+    after = members.replace_member_config(members.get_member_configs(snapshot), member.address, priority=priority)
+    return Plan(
+        title=f"Set the priority of {member.name} to {priority:g}",
+        checks=members.check_reconfig(snapshot.replica_set, after),
+        steps=() if member.priority == priority else (members.make_priority_step(title, snapshot, member, priority),),
+    )
+
+
+def _plan_new_vote(snapshot: Snapshot, member: Member, priority: float) -> Plan:
+    """MongoDB lets only a voter have a priority above 0."""
+    replica_set = snapshot.replica_set
+    before = members.get_member_configs(snapshot)
+    after = members.replace_member_config(before, member.address, votes=1, priority=priority)
+    return Plan(
+        title=f"Give {member.name} a vote and priority {priority:g}",
+        checks=(
+            *members.check_reconfig(replica_set, after),
+            check_can_vote(snapshot, member),
+            check_voter_limit(after),
+            members.check_voter_count_is_odd(replica_set.votes, replica_set.votes + 1),
+        ),
+        steps=make_vote_steps(member.name, member.address, before, priority, replica_set.term),
+        risks=members.list_even_voter_risks(replica_set.votes + 1),
+    )
+
+
+def _plan_vote_removal(snapshot: Snapshot, member: Member) -> Plan:
+    """Raises PlanError for an arbiter."""
+    if member.arbiter:
+        raise PlanError(f"{member.name} is an arbiter, which always has a vote. Run `remove-member {member.name}`")
+    replica_set = snapshot.replica_set
+    before = members.get_member_configs(snapshot)
+    after = members.replace_member_config(before, member.address, votes=0, priority=0.0)
+    title = f"remove the vote of {member.name}"
+    step = members.make_reconfig_step(title, f"{member.name} has no vote", before, after, term=replica_set.term)
+    predicted = mark_outdated_members_unknown(step.op.predict_snapshot(snapshot))
+    return Plan(
+        title=f"Remove the vote of {member.name}",
+        checks=(
+            *members.check_reconfig(replica_set, after),
+            *check_remaining(predicted, member, replica_set.primary),
+            members.check_voter_count_is_odd(replica_set.votes, replica_set.votes - 1),
+        ),
+        steps=(step,),
+        risks=members.list_even_voter_risks(replica_set.votes - 1),
     )
 
 
@@ -87,14 +155,14 @@ def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, Paramet
 
 def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tuple[Check, ...]:
     is_primary = member is snapshot.replica_set.primary
-    kinds = (("without a vote", not member.votes), ("hidden", member.hidden), ("arbiter", member.arbiter))
+    kinds = (("hidden", member.hidden), ("arbiter", member.arbiter))
     special = [kind for kind, applies in (*kinds, ("delayed", member.delay_s > 0)) if applies]
     return (
         Check(
             name=f"type of {member.name}",
             ok=priority == 0 or not special,
-            actual=", ".join(special) or "full member with a vote",
-            expected="full member with a vote",
+            actual=", ".join(special) or "full member",
+            expected="full member",
             fix="any other must have priority 0: choose another member",
         ),
         Check(
@@ -137,7 +205,8 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     member = before.find_member(plan.target)
     if member is None:
         return None
-    return ReverseAction(action=plan.action, target=plan.target, parameters=(("priority", member.priority),))
+    parameters = {"priority": member.priority} if member.votes else {"priority": 0.0, "vote": REMOVE}
+    return ReverseAction(action=plan.action, target=plan.target, parameters=tuple(parameters.items()))
 
 
 ACTION = Action(

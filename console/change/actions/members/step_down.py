@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Mapping
 
+from msgspec.structs import replace
+
 from console.base.values.abridged import Abridged
 from console.base.values.duration import Duration
 from console.base.values.text import join_names
@@ -59,7 +61,11 @@ PARAMETERS = (
     step_down_to.SUCCESSOR_PARAMETER,
     KEEP_AWAY_PARAMETER,
     long_writes.LONG_WRITES_PARAMETER,
-    long_reads.LONG_READS_PARAMETER,
+    replace(
+        long_reads.LONG_READS_PARAMETER,
+        description="No effect, because reads survive a step-down",
+        applies_to=lambda snapshot, target: False,
+    ),
     long_writes.DEADLINE_PARAMETER,
 )
 
@@ -222,6 +228,8 @@ def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValu
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     member = before.find_member(plan.target)
+    if any(step.hands_back for step in plan.steps):
+        return None
     if member and any(member.address in step.op.list_reconfigured_members() for step in plan.steps):
         return ReverseAction(action="unfreeze", target=member.name)  # its restored priority brings it back
     # Only a member named in the plan is certainly Primary now: another may have lost the role again.

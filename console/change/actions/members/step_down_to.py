@@ -7,6 +7,7 @@ does not know about the freeze, hands over to a frozen member, and the set waits
 from msgspec.structs import replace
 
 from console.change.actions.members import configuration as members
+from console.change.journal.record import format_user_at_host
 from console.change.values.action import Parameter
 from console.change.values.plan import Check, Plan, PlanError, Step
 from console.cluster.replication.successors import Successor
@@ -35,7 +36,10 @@ def sort_candidates(candidates: list[Successor], chosen: str) -> list[Successor]
 def add_handover_steps(
     plan: Plan, snapshot: Snapshot, chosen: str, candidates: list[Successor], soon: list[str]
 ) -> Plan:
-    """The step-down plan, extended so that the chosen member becomes Primary and all priorities are restored."""
+    """The step-down plan, extended so that the chosen member becomes Primary and all priorities are restored.
+
+    A member that was kept away gets the priority from before its hold, which this ends.
+    """
     replica_set = snapshot.replica_set
     primary = replica_set.primary
     successor = members.find_member(snapshot, chosen)
@@ -45,8 +49,14 @@ def add_handover_steps(
     highest = max((m.priority for m in rivals), default=0.0)
     steps = plan.steps
     reconfig_checks: tuple[Check, ...] = ()
-    if steps and successor.priority <= highest:
-        steps = _raise_priority_around(steps, snapshot, successor, highest + 1)
+    hold = snapshot.find_priority_hold(chosen)
+    final_priority = hold.original_priority if hold else successor.priority
+    if steps and final_priority <= highest:
+        steps = _raise_priority_around(steps, snapshot, successor, highest + 1, final_priority)
+    elif steps and hold:
+        title = f"restore the priority of {chosen} to {final_priority:g}"
+        steps = (members.make_priority_step(title, snapshot, successor, final_priority), *steps)
+    if steps != plan.steps:
         reconfig_checks = (*members.check_reconfig_permission(replica_set), members.check_config_versions(replica_set))
     return replace(
         plan,
@@ -54,18 +64,20 @@ def add_handover_steps(
         checks=(
             *plan.checks,
             _check_eligible(candidates, chosen, soon),
-            _check_stays_primary(successor, rivals),
+            _check_stays_primary(replace(successor, priority=final_priority), rivals),
             _check_priority_limit(highest),
             _check_election_timeout(replica_set.election_timeout_s),
             *(check for check in reconfig_checks if not check.ok),
         ),
         steps=steps,
+        notes=(*([f"This ends the hold of {chosen}: {hold.describe()}"] if hold else ()), *plan.notes),
+        overridden_hold_owner=hold.owner if hold and hold.owner != format_user_at_host() else "",
         state_fingerprint=(*plan.state_fingerprint, *members.make_state_fingerprint(snapshot)),
     )
 
 
 def _raise_priority_around(
-    steps: tuple[Step, ...], snapshot: Snapshot, member: Member, priority: float
+    steps: tuple[Step, ...], snapshot: Snapshot, member: Member, priority: float, final_priority: float
 ) -> tuple[Step, ...]:
     name = member.name
     original = f"{member.priority:g}"
@@ -74,8 +86,9 @@ def _raise_priority_around(
     term = snapshot.replica_set.term
     title = f"raise the priority of {name} to {priority:g} for the handover (now {original})"
     first = members.make_reconfig_step(title, f"{name} has priority {priority:g}", before, during, term=term)
-    title = f"restore the priority of {name} to {original}"
-    last = members.make_reconfig_step(title, f"{name} has priority {original}", during, before)
+    title = f"restore the priority of {name} to {final_priority:g}"
+    after = members.replace_member_config(before, member.address, priority=final_priority)
+    last = members.make_reconfig_step(title, f"{name} has priority {final_priority:g}", during, after)
     last = replace(last, undo=None, undo_proof=None, undo_note="this step already restores the previous value")
     return first, *steps, last
 

@@ -30,8 +30,11 @@ KEEP_AWAY_PARAMETER = Parameter(
     name="keep-away",
     value_type=str,
     default=YES,
-    description="If its priority would make the member Primary again, lower it until `unfreeze`",
-    choices=(NO, YES),
+    description=(
+        "If its priority would make the member Primary again, lower it until `unfreeze`. With `meanwhile`, the same "
+        "run restores it, and hands the Primary back"
+    ),
+    choices=(NO, MEANWHILE, YES),
     hint="no: it returns as Primary by itself",
     applies_to=_may_take_over,
     is_rare=True,
@@ -43,7 +46,6 @@ MEANWHILE_PARAMETER = replace(
         "If its priority would make the member Primary, lower it. With `meanwhile`, the member gets it back with a "
         "step-down when it runs again; with `yes`, only by `unfreeze`"
     ),
-    choices=(NO, MEANWHILE, YES),
     hint="yes: until unfreeze; no: it calls an election",
 )
 """For the actions that stop or start a member."""

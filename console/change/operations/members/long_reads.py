@@ -22,7 +22,7 @@ LONG_READS_PARAMETER = Parameter(
     name="long-reads",
     value_type=str,
     default=WAIT,
-    description="Before a member steps down or leaves, wait for long reads such as a dump, or cut them off",
+    description="Before a member stops or is removed, wait for long reads such as a dump, or cut them off",
     choices=(WAIT, CUT_OFF),
     hint="cut-off: do not wait for them",
     tier="replica_set",
@@ -57,7 +57,8 @@ class NoLongReads(Immutable, Proof, tag="NoLongReads"):
 
 
 def waits_for_reads(plan: Plan) -> bool:
-    return plan.parameters.get(LONG_READS_PARAMETER.name) != CUT_OFF
+    """Reads and cursors survive a mere step-down."""
+    return plan.parameters.get(LONG_READS_PARAMETER.name) != CUT_OFF and bool(list_leaving_nodes(plan.steps))
 
 
 def list_leaving_nodes(steps: Sequence[Step]) -> list[str]:

@@ -15,10 +15,11 @@ from console.change.values.plan import Check
 from console.cluster.fault_tolerance.absence import can_catch_up, check_oplog_window
 from console.cluster.fault_tolerance.site_numbers import measure_redundancy
 from console.cluster.prediction import simulate_member_down
+from console.cluster.replication.arbiters import stops_only_majority_writes
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.replication.reachability import describe_broken_links, is_applying_writes, is_unreachable_by_all
 from console.cluster.replication.successors import ignore_transient_lag, list_other_voters, list_unready_voters
-from console.cluster.replication.write_concern import LOWER_WRITE_CONCERN_COMMAND
+from console.cluster.replication.write_concern import LOWER_WRITE_CONCERN_COMMAND, SET_ONE_COPY_COMMAND
 from console.cluster.site_model.failed_nodes import is_member_lost
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 
@@ -32,9 +33,7 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
         return [Check(name=f"state of {member.name}", ok=True, actual="no answer", expected="not in use")]
     voters = list_other_voters(snapshot, member.name)
     behind = list_unready_voters(snapshot, member.name)
-    after = measure_redundancy(simulate_member_down(snapshot, member.name))
     later = ignore_transient_lag(snapshot)
-    quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable_count)
     return [
         check_primary(snapshot.replica_set),
         check_state_allows_stop(member),
@@ -46,17 +45,32 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
             fix=suggest_more_members(snapshot.replica_set, member.name),
             is_warning_only=bool(behind) and not list_unready_voters(later, member.name),
         ),
-        Check(
-            name=f"majority writes without {member.name}",
-            ok=after.is_majority_met,
-            actual="; ".join((quorum, *_list_obstacles(snapshot))),
-            expected=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
-            fix=suggest_more_members(snapshot.replica_set, member.name),
-            is_warning_only=not after.is_majority_met
-            and measure_redundancy(simulate_member_down(later, member.name)).is_majority_met,
-        ),
+        _check_majority_writes(snapshot, member),
         *((_check_oplog(snapshot, member, absence_s),) if member.data_bearing else ()),
     ]
+
+
+def _check_majority_writes(snapshot: Snapshot, member: Member) -> Check:
+    """Beside an arbiter, no member could ever be stopped if this refused. So it names the harm instead."""
+    replica_set = snapshot.replica_set
+    after = measure_redundancy(simulate_member_down(snapshot, member.name))
+    soon = measure_redundancy(simulate_member_down(ignore_transient_lag(snapshot), member.name))
+    quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable_count)
+    check = Check(
+        name=f"majority writes without {member.name}",
+        ok=after.is_majority_met,
+        actual="; ".join((quorum, *_list_obstacles(snapshot))),
+        expected=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
+        fix=suggest_more_members(replica_set, member.name),
+        is_warning_only=not after.is_majority_met and soon.is_majority_met,
+    )
+    if stops_only_majority_writes(replica_set, soon):
+        harm = f'writes with w: "majority" wait until {member.name} is back; other writes have one copy less'
+        fix = "to avoid that, replace the arbiter with a member that has data"
+        return replace(check, actual=harm, expected="acknowledged", fix=fix, is_warning_only=True, is_harm=True)
+    if stops_only_majority_writes(replica_set, replace(soon, write_concern_margin=None)):
+        return replace(check, fix=f"all writes would wait, so {check.fix}, or run {SET_ONE_COPY_COMMAND}")
+    return check
 
 
 def check_state_allows_stop(member: Member) -> Check:

@@ -11,6 +11,7 @@ from console.change.values.proof import Proof, ProofResult, is_outdated, make_no
 from console.cluster.fault_tolerance.site_numbers import measure_redundancy
 from console.cluster.findings.sync_progress import is_syncing
 from console.cluster.prediction import simulate_member_down
+from console.cluster.replication.arbiters import stops_only_majority_writes
 from console.cluster.replication.reachability import is_unreachable_by_all
 from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S, list_unready_voters
 from console.cluster.site_model.failed_nodes import is_member_lost
@@ -220,7 +221,7 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
         if after.votes_up < after.majority:
             votes = f"{after.votes_up}, {after.majority} are needed"
             return ProofResult(False, f"votes left without {self.member}: {votes}")
-        if not after.is_majority_met:
+        if not (after.is_majority_met or stops_only_majority_writes(snapshot.replica_set, after)):
             return ProofResult(False, f"without {self.member}, no Primary could get a majority write acknowledged")
         return ProofResult(True, self.description)
 

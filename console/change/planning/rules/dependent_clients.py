@@ -41,6 +41,9 @@ def warn_of_dependent_clients(draft: Draft) -> Iterator[Remark]:
         found = inspection.member_clients or MemberClients()
         if found.long_reads:
             yield from _warn_of_long_reads(plan, member.name, found.long_reads)
+        if found.forgotten_cursors and list_leaving_nodes(plan.steps):
+            cursors = list_reads(found.forgotten_cursors)
+            yield make_client_warning(f"idle cursors on {member.name}", f"{cursors} would be closed")
         if found.direct_clients:
             yield _warn_of_direct_clients(plan, member.name, found.direct_clients)
         problem = inspection.problem or found.comparison_problem

@@ -159,6 +159,12 @@ def test_an_unsuitable_spare_member_is_refused_with_the_reason(changes: dict[str
     assert words in refusal(plan(with_spare(calm(), **changes)))
 
 
+def test_a_member_that_is_named_localhost_is_the_obstacle() -> None:
+    [check] = plan(with_member(with_spare(calm()), "db1", address="localhost:27017")).blocking_checks
+    assert "db1 is named localhost:27017" in check.actual
+    assert check.fix.startswith("rename db1 in mongosh")
+
+
 def test_a_former_member_of_this_set_continues_from_its_data() -> None:
     made = plan(with_spare(calm(), empty=False, former=True))
     assert not made.blocking_checks

@@ -59,13 +59,12 @@ def test_the_primary_keeps_a_priority_above_0() -> None:
 @pytest.mark.parametrize(
     ("changes", "words"),
     [
-        ({"votes": 0}, "without a vote"),
         ({"hidden": True}, "hidden"),
         ({"arbiter": True}, "arbiter"),
         ({"delay_s": 3600}, "delayed"),
     ],
 )
-def test_only_a_full_member_with_a_vote_has_a_priority(changes: dict[str, Any], words: str) -> None:
+def test_only_a_full_member_has_a_priority(changes: dict[str, Any], words: str) -> None:
     made = plan(with_member(calm(), "db2", priority=0.0, **changes), "db2", 1)
     assert f"type of db2: {words} / full member" in refusal(made)
 
