@@ -119,7 +119,8 @@ def dry_run(
     """
     if progress and progress.is_rolling_back:
         return ()
-    runbook.check_commands(values)
+    if progress is None:  # else they were tested when it began, by the rules of that version
+        runbook.check_commands(values)
     if progress and (repeated := list_stages_of_ended_downtime(progress, snapshot)):
         outcomes = {key: outcome for key, outcome in progress.stage_outcomes.items() if key not in repeated}
         progress = replace(progress, stage_outcomes=outcomes)

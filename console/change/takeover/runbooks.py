@@ -33,7 +33,7 @@ def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, sna
             f"and put it into {config_dir / 'runbooks'}, under another name if you already have such a runbook"
         )
     runbook.resolve_values(progress.parameter_values)
-    runbook.check_commands(progress.parameter_values)
+    runbook.fill_word_lists(progress.parameter_values)
     targets = {target for targets in progress.targets.values() for target in targets}
     nodes = {node for target in targets for node in progress.nodes_by_machine.get(target, (target,))}
     finders = snapshot.find_node, snapshot.find_app_server, snapshot.find_member

@@ -7,8 +7,10 @@ from collections.abc import Mapping
 
 Options = Mapping[str, str | int | float]
 
-DEFAULTS_VERSION = 1
+DEFAULTS_VERSION = 2
 """Stored with each run of a runbook. A run without it has the FORMER_DEFAULTS."""
+SHELL_TEXT_VERSION = 2
+"""In a run with an earlier DEFAULTS_VERSION, a typed command is a list of words, and no shell text."""
 UNSTORED_OPTIONS: Options = {
     "keep-away": "no",
     "long-reads": "cut-off",
