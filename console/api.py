@@ -57,6 +57,8 @@ from console.cluster.snapshot import (
     WriteConcern as WriteConcern,
     WriteProbe as WriteProbe,
     SavedState as SavedState,
+    StateOverride as StateOverride,
+    UneditableLine as UneditableLine,
     WrittenLine as WrittenLine,
 )
 from console.cluster.snapshot.activity import Activity as Activity, Effect as Effect, read_effect as read_effect

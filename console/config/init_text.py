@@ -53,7 +53,7 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
         if balancer.needs_sudo:
             yield "sudo = true"
     if any("config" in balancer.settings for _, _, balancer in template.balancers):
-        yield "\n# Changes of servers are written to `config`, so that they last. If Ansible or Puppet owns that file:"
+        yield "\n# Changes of servers are written to `config`, so that they last. To leave those files alone:"
         yield "# [safety]"
         yield "# persist = false"
     yield from _render_probes(template)

@@ -8,9 +8,10 @@ from console import api
 from plugins._discovery.inventory.addresses import make_address_reader
 from plugins._shared.host.processes import find_option_values
 from plugins._shared.host.services import list_units
-from plugins.haproxy.config_file import DEFAULT_CHECKER
+from plugins.haproxy.checker import DEFAULT_CHECKER
 from plugins.haproxy.discovery import NO_CONFIG_EFFECT
 from plugins.haproxy.discovery import ConfigReader as HAProxyReader
+from plugins.haproxy.loaded_files import list_file_arguments
 from plugins.nginx.discovery import ConfigReader as NginxReader
 
 from .instances import Instance, InstanceFiles, list_instances
@@ -40,13 +41,10 @@ async def read_balancers(shell: api.Shell, files: api.Files) -> tuple[list[tuple
 
 
 async def _read_haproxy(shell: api.Shell, files: api.Files, instance: Instance) -> api.WrittenBalancer:
-    arguments = instance.arguments
-    named = find_option_values(arguments, "-f")
-    named += arguments[arguments.index("--") + 1 :] if "--" in arguments else ()
-    folder = "".join(find_option_values(arguments, "-C")[-1:])
+    named = list_file_arguments(instance.arguments)
     paths = []
     for name in [name for name in named if "$" not in name] or [HAPROXY_CONFIG]:
-        path = await instance.make_absolute(shell, join(folder, name))
+        path = await instance.make_absolute(shell, name)
         is_folder = not (await shell.run(["test", "-d", instance.to_host_path(path)])).status
         if not is_folder or await files.matching(f"{path}/*.cfg"):  # Red Hat's unit names an empty conf.d
             paths.append(path)
@@ -59,11 +57,13 @@ def _adapt_to_container(balancer: api.WrittenBalancer, host: str, instance: Inst
     settings = dict(balancer.settings)
     notes = [f"HAProxy runs in a container: set `checker`, unless the host has {DEFAULT_CHECKER[0]} too"]
     container = instance.container
-    config = str(settings.pop("config", ""))
-    if container and (on_host := container.to_host_path(config)):
-        settings["config"] = on_host
-    elif config:
-        notes.append(f"{NO_CONFIG_EFFECT}: mount {config} from the host, and set `config`")
+    config = settings.pop("config", ())
+    paths = [config] if isinstance(config, str) else config
+    on_host_by_path = {path: container.to_host_path(path) if container else "" for path in paths}
+    if unmounted := [path for path, on_host in on_host_by_path.items() if not on_host]:
+        notes.append(f"{NO_CONFIG_EFFECT}: mount {api.join_names(unmounted)} from the host, and set `config`")
+    elif mounted := tuple(filter(None, on_host_by_path.values())):
+        settings["config"] = mounted[0] if len(mounted) == 1 else mounted
     socket = str(settings["socket"]).removeprefix(f"ssh://{host}")
     if container and (on_host := container.to_host_path(socket)):
         settings["socket"] = f"ssh://{host}{on_host}"

@@ -11,25 +11,29 @@ from msgspec.structs import replace
 from console import api
 from plugins._shared.host.certificates import CertificateReader
 from plugins._shared.host.local import LocalShell
-from plugins.haproxy.config_file import CHECK_TIMEOUT_S, DEFAULT_CHECKER, ConfigurationFile
+from plugins.haproxy.config_file import ConfigurationFile
 from plugins.haproxy.dynamic_servers import make_backend
 from plugins.haproxy.stop_detection import ConnectFailureDiagnoser
 
 from . import answers
 from .answers import ParseError, ProcessInfo, ServerStates, StatsRow
 from .bypasses import select_managed_entries
+from .checker import CHECK_TIMEOUT_S, DEFAULT_CHECKER, list_config_paths
 from .commands import ServerCommands
-from .config import read_config
-from .configuration_check import list_process_files, verify_configuration
+from .config import parse_backends, read_config
+from .configuration_check import verify_configuration
 from .discovery import ConfigReader
 from .grant import add_script_step
+from .loaded_files import NextStart
 from .proxies import ProxyConfig
 from .raw import fetch_documents
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
-from .servers import add_free_slots, parse_pool_members
+from .sections import SourceFile, list_variable_names, parse_files
+from .servers import add_free_slots, list_disabled_at_start, parse_pool_members
 from .sockets import make_socket_permission
 from .state_access import StateFileAccess
 from .state_file import StateFiles
+from .state_lines import name_own_file
 from .state_rules import RunningProcess
 from .state_setup import list_setup_steps
 from .traffic import read_balancer_traffic
@@ -61,8 +65,11 @@ class HAProxy(ServerCommands):
         """`unix:///path`, `tcp://host:port` or `ssh://node/path`."""
         backends: list[str] = []
         """The backends to manage; empty: all with servers."""
-        config: str = ""
-        """Path of haproxy.cfg on the host of the socket; read for details, and written so that changes last."""
+        config: str | tuple[str, ...] = ""
+        """Path of haproxy.cfg on the host of the socket, or all files and folders of HAProxy's `-f` options.
+
+        They are read for details, and written so that changes last.
+        """
         checker: tuple[str, ...] = DEFAULT_CHECKER
         """The command that checks a new haproxy.cfg before it replaces the old one, and before a stop."""
         sudo: bool = False
@@ -77,7 +84,10 @@ class HAProxy(ServerCommands):
         runtime = RuntimeApi(settings.socket, context.shells, settings.deadline_s, context.tunnel, sudo=settings.sudo)
         shell = runtime.file_shell
         access = StateFileAccess(context.name, shell, settings.deadline_s, sudo=settings.sudo) if shell else None
-        super().__init__(context.name, runtime, StateFiles(access, settings.config))
+        paths = list_config_paths(settings)
+        self._main_path = paths[0] if paths else ""
+        self._next_start = NextStart(runtime, paths, settings.deadline_s)
+        super().__init__(context.name, runtime, StateFiles(access, self._main_path))
         self._settings = settings
         self._units = next((node.service_units for node in context.lines if node.name == context.name), ())
         self.shell_name = self._runtime.shell_name
@@ -86,8 +96,10 @@ class HAProxy(ServerCommands):
         self._is_silent = False
         self._config_problem = ""
         self._config_due_s = float("-inf")
-        self._file = ConfigurationFile(context.name, self._runtime.file_shell, settings, self._list_loaded_files)
-        self._stop_detector = ConnectFailureDiagnoser(self._runtime, settings.config, settings.deadline_s)
+        self._file = ConfigurationFile(
+            context.name, shell, settings, self._list_edited_files, self._next_start.read_process_facts
+        )
+        self._stop_detector = ConnectFailureDiagnoser(self._runtime, self._main_path, settings.deadline_s)
         self._host_shell = LocalShell() if self._runtime.is_local else self._runtime.shell
         if self._host_shell is None and context.shells and context.name in context.hosts:
             self._host_shell = context.shells.on(context.hosts[context.name])
@@ -98,6 +110,9 @@ class HAProxy(ServerCommands):
         That takes a login and several programs, so only a host that is silent gets the deadline of one answer.
         """
         deadline_s = self._settings.deadline_s
+        if self._main_path and not self._next_start.has_process:  # its command line names the files
+            with suppress(api.Refused):
+                await self._read_info()
         async with asyncio.TaskGroup() as tasks:
             if not self._is_silent:
                 deadline_s = max(deadline_s, CHECK_TIMEOUT_S)
@@ -144,7 +159,7 @@ class HAProxy(ServerCommands):
                 facts=replace(facts, config_problem=self._config_problem),
                 endpoint=self._settings.socket,
                 backends=found,
-                pools=tuple(map(self._file.with_config_lines, pools)),
+                pools=tuple(self._add_files(pool, states) for pool in pools),
                 servers=servers,
             )
         except CommandNotSentError as problem:
@@ -162,13 +177,18 @@ class HAProxy(ServerCommands):
             reason = f"cannot read the answer of HAProxy: {problem}"
         return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
+    def _add_files(self, backend: api.Backend, states: ServerStates) -> api.Backend:
+        """The backend with what the next start reads for it."""
+        backend = self._file.with_config_lines(backend, list_disabled_at_start(backend.name, states))
+        return replace(backend, overrides=self._state_files.list_overrides(backend.name))
+
     def _list_configured_backends(self) -> list[str]:
         names = [name for name, backend in self._config.items() if backend.addresses]
         return [name for name in self._settings.backends or names if name in names]
 
     def _describe_stopped_backend(self, name: str) -> api.Backend:
         """With the lines and the saved states that the next start loads."""
-        backend = self._file.with_config_lines(self._pools.get(name, api.Backend(name=name)))
+        backend = self._add_files(self._pools.get(name, api.Backend(name=name)), {})
         saved = self._state_files.list_closed_servers(name)
         written = (replace(line, is_saved_out_of_service=line.server in saved) for line in backend.written)
         return replace(backend, written=tuple(written))
@@ -198,10 +218,10 @@ class HAProxy(ServerCommands):
 
     async def read_certificates(self, names: Sequence[str]) -> Sequence[api.OfferedCertificate]:
         reader = self._make_certificate_reader()
-        return await read_offered_certificates(reader, self._settings.config, await self._find_process_id(), names)
+        return await read_offered_certificates(reader, self._main_path, await self._find_process_id(), names)
 
     async def compare_new_balancer(self, new: api.NewBalancer) -> api.Preparation:
-        paths = await self._list_loaded_files() or [self._settings.config]
+        paths = await self._list_loaded_files()
         return await compare_hosts(self._name, new, self._settings, paths, self._units)
 
     async def read_program_name(self) -> str:
@@ -231,9 +251,10 @@ class HAProxy(ServerCommands):
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """The level of the stats socket; for changes also sudo rules, and the set-up of the state file."""
         socket = make_socket_permission(self._name, self._runtime, use)
-        config = self._settings.config
+        config = self._main_path
         if use is api.Use.READ_ONLY or not (config and self._runtime.file_shell):
             return await add_script_step([socket], config, self._runtime, use)
+        paths = await self._list_loaded_files()
         sudo_rules = list(await self._file.list_permissions(use))
         with suppress(api.Refused):
             reader = self._make_certificate_reader()
@@ -241,18 +262,25 @@ class HAProxy(ServerCommands):
             sudo_rules += [rule for rule in further if rule not in sudo_rules]
         if not self._settings.sudo:
             socket = replace(socket, note=f"{socket.note} {PERSIST_NOTE}")
-        setup = await list_setup_steps(self._name, config, self._runtime, self._state_files)
+        setup = await list_setup_steps(self._name, paths, self._runtime, self._state_files)
         return await add_script_step([socket, *sudo_rules, *setup], config, self._runtime, use)
 
     async def close(self) -> None:
         await self._runtime.close()
 
     async def _list_loaded_files(self) -> Sequence[str]:
-        """The files and folders of the running process; none if they are unknown."""
-        if self._host_shell:
-            with suppress(api.Refused):
-                return await list_process_files(self._host_shell, (await self._read_info()).process_id)
-        return ()
+        """The files and folders of the running process, or else the last known ones."""
+        with suppress(api.Refused):
+            await self._read_info()
+            await self._next_start.find_files(CHECK_TIMEOUT_S)
+        return self._next_start.known_files.paths
+
+    async def _list_edited_files(self) -> Sequence[str]:
+        """Raises Refused if HAProxy would not see an edit of them."""
+        loaded = await self._next_start.find_files(CHECK_TIMEOUT_S)
+        if loaded.obstacle:
+            raise api.Refused(loaded.obstacle)
+        return loaded.paths
 
     def _make_certificate_reader(self) -> CertificateReader:
         """A unit is reloaded with sudo, also where the socket and haproxy.cfg need none. Raises Refused."""
@@ -268,9 +296,11 @@ class HAProxy(ServerCommands):
     async def _read_info(self) -> ProcessInfo:
         """Raises Refused."""
         try:
-            return answers.parse_info(await self._runtime.send("show info"))
+            process = answers.parse_info(await self._runtime.send("show info"))
         except (CommandNotSentError, NoAnswerError, ParseError) as problem:
             raise api.Refused(str(problem)) from None
+        self._next_start.record_process(process)
+        return process
 
     async def _read(self) -> tuple[ProcessInfo, list[StatsRow], ServerStates]:
         await self._runtime.wait_for_tunnel()
@@ -278,6 +308,7 @@ class HAProxy(ServerCommands):
         # An empty line ends each answer; only the last one can also contain some, in the results of health checks.
         info, states, stat = answers.split_responses(await self._runtime.send(SHOW_STATE_COMMAND, deadline), 3)
         process = answers.parse_info(info)
+        self._next_start.record_process(process)
         if self._level is None or self._level[0] != process.process_id:
             level = answers.require_complete_response(await self._runtime.send("show cli level", deadline))
             if self._state_files.is_used:  # whoever has reloaded HAProxy may have changed both files
@@ -305,10 +336,16 @@ class HAProxy(ServerCommands):
             await self._file.read(self._settings.deadline_s)
 
     async def _read_config(self, deadline_s: float) -> None:
-        if not self._settings.config:
+        if not self._main_path:
             return
         try:
-            self._config = await read_config(self._settings.config, self._runtime, deadline_s)
+            files = await self._read_loaded_files(deadline_s)
+            if files and all(file.path != self._main_path for file in files):  # `config` begins with a folder
+                self._main_path = files[0].path
+                self._state_files.standard_path = name_own_file(self._main_path)
+            process = await self._next_start.read_process_facts(list_variable_names(files))
+            self._config = parse_backends(parse_files(files, process))
+            self._state_files.use_host_paths(self._config, self._next_start.known_files)
             self._config_problem = ""
         except api.Refused as problem:  # outdated settings are better than none
             self._config_problem = str(problem)
@@ -316,6 +353,32 @@ class HAProxy(ServerCommands):
         self._state_files.config_problem = self._config_problem
         is_late = api.classify(self._config_problem).code is api.ReasonCode.NO_ANSWER
         self._config_due_s = time.monotonic() + (CONFIG_RETRY_INTERVAL_S if is_late else CONFIG_POLL_INTERVAL_S)
+
+    async def _read_loaded_files(self, deadline_s: float) -> list[SourceFile]:
+        """The files of `config` are read at once: they are nearly always all. Raises Refused."""
+        expected = self._next_start.known_files.paths
+
+        async def find_paths() -> tuple[str, ...]:
+            with suppress(api.Refused, TimeoutError):
+                async with asyncio.timeout(deadline_s):
+                    await self._next_start.find_files(deadline_s)
+            return self._next_start.known_files.paths
+
+        async def read(paths: Sequence[str]) -> list[SourceFile] | api.Refused:
+            try:
+                return await read_config(paths, self._runtime, deadline_s)
+            except api.Refused as refusal:
+                return refusal
+
+        result, paths = await api.run_together(read(expected), find_paths())
+        if paths != expected:
+            result = await read(paths)
+        configured = list_config_paths(self._settings)
+        if isinstance(result, api.Refused) and paths != configured and not self._config:
+            result = await read(configured)  # the sudo rules may not cover the further files yet
+        if isinstance(result, api.Refused):
+            raise result
+        return result
 
 
 def _describe_missing(backends: Sequence[str], present: Sequence[str]) -> str:

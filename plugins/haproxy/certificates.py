@@ -23,8 +23,8 @@ from plugins._shared.host.processes import Processes, ProcessListError
 
 from .certificate_files import BUNDLE_SUFFIXES, NamedCertificate, list_certificates, list_crt_lists
 from .checks import split_address
-from .sections import SECTION_KEYWORDS, Line, parse_lines
-from .tokenizer import Variables
+from .loaded_files import list_file_arguments
+from .sections import SECTION_KEYWORDS, Line, SourceFile, parse_files
 from .workers import PROCESS_PATTERN
 
 LIST_CONFIGS_SCRIPT = """\
@@ -122,13 +122,12 @@ async def _read_lines(reader: CertificateReader, config: str, pid: int | None) -
             if process.namespace_pid == pid and process.in_container:
                 raise api.Refused("HAProxy runs in a container, whose paths are not those of its host")
             if process.namespace_pid == pid:
-                paths = [path for path in process.get_option_values("-f") if path.startswith("/")] or paths
+                paths = [path for path in list_file_arguments(process.arguments) if path.startswith("/")] or paths
     if not paths:
         raise api.Refused(api.Reason("its files are unknown", fix="set `config` to the path of haproxy.cfg"))
     files = (await reader.commands.read(["sh", "-c", LIST_CONFIGS_SCRIPT, "sh", *paths])).splitlines()
-    variables = Variables()
     texts = await api.run_together(*map(reader.read_text, files or paths[:1]))  # a closed folder shows no file
-    return [line for text in texts for line in parse_lines(text, variables)]
+    return parse_files(map(SourceFile, files or paths[:1], texts, strict=True))
 
 
 async def _list_binds(reader: CertificateReader, lines: Sequence[Line]) -> list[tuple[Line, list[NamedCertificate]]]:

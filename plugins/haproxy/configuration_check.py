@@ -13,7 +13,7 @@ from plugins._shared.host.configuration_check import (
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.processes import HostProcess, Processes, ProcessListError
 
-from .config_file import DEFAULT_CHECKER, Settings, make_check_argv
+from .checker import DEFAULT_CHECKER, Settings, list_config_paths, make_check_argv
 from .workers import PROCESS_PATTERN
 
 VARIABLE_PATTERN = r'^[^#]*"[^"]*[$][{A-Za-z_]'
@@ -26,7 +26,7 @@ async def verify_configuration(shell: Shell, settings: Settings, pid: int | None
     commands = CommandRunner(shell, TIMEOUT_S, sudo=settings.sudo)
     is_default = settings.checker == DEFAULT_CHECKER
     loaded = await list_process_files(shell, pid) if is_default and pid else []
-    files = loaded or list(filter(None, [settings.config]))
+    files = loaded or list_config_paths(settings)
     if not files:
         raise Refused("set `config` to the path of haproxy.cfg")
     argv = make_check_argv(settings.checker, *files)
@@ -37,8 +37,13 @@ async def verify_configuration(shell: Shell, settings: Settings, pid: int | None
         return Verification(None, verdict.detail)  # such as `docker exec` while the container is stopped
     if is_default and await _uses_variables(commands, files):
         return Verification(None, f"it uses environment variables, and without them it is {verdict.detail}")
-    folder = join(dirname(settings.config), "conf.d")
-    if is_default and not loaded and (await commands.run(["find", "-H", folder, "-name", "*.cfg"])).stdout:
+    folder = join(dirname(files[0]), "conf.d")
+    if (
+        is_default
+        and not loaded
+        and folder not in files
+        and (await commands.run(["find", "-H", folder, "-name", "*.cfg"])).stdout
+    ):
         return Verification(None, f"it may also load {folder}, and without that it is {verdict.detail}")
     return verdict
 

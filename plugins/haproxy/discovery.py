@@ -8,15 +8,16 @@ import msgspec
 from msgspec.structs import replace
 
 from console import api
+from plugins._shared.host.managing_tools import find_managing_tool
 
 from .checks import parse_health_check, split_address
-from .config import parse_backends
+from .config import is_loaded_from_folder, parse_backends
 from .options import parse_options
 from .proxies import ProxyConfig
 from .routing import find_host_by_backend, redirects_to_https
-from .sections import SECTION_KEYWORDS, Line, parse_lines
+from .sections import SECTION_KEYWORDS, Line, SourceFile, parse_files
 from .sockets import Socket, choose_socket
-from .tokenizer import Variables
+from .state_setup import describe_template_lines
 
 VARIABLE_PATTERN = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
 UNIX_SOCKET_PREFIXES = ("unix@", "abns@", "abnsz@", "/")
@@ -68,38 +69,50 @@ class ConfigReader:
 
     @staticmethod
     async def read_all(paths: Sequence[str], files: api.Files) -> api.WrittenBalancer:
-        variables = Variables()
-        lines = list[Line]()
-        parts = list[str]()
+        sources = list[SourceFile]()
         size = 0
         for path in paths:
-            for part in sorted(await files.matching(f"{path.rstrip('/')}/*.cfg")) or [path]:
-                parts.append(part)
-                text = await files.read(part)
-                size += len(text)
+            in_folder = filter(is_loaded_from_folder, await files.matching(f"{path.rstrip('/')}/*.cfg"))
+            for part in sorted(in_folder) or [path]:
+                sources.append(SourceFile(part, await files.read(part)))
+                size += len(sources[-1].text)
                 if size > api.CONFIG_LIMIT_BYTES:
                     limit_kib = api.CONFIG_LIMIT_BYTES // 1024
                     raise ValueError(f"the files in {path} are larger than {limit_kib} KiB together")
-                lines += _validate_lines(part, parse_lines(text, variables))
+        lines = list(_validate_lines(parse_files(sources)))
         if not any(line.words[0] in SECTION_KEYWORDS for line in lines):
             names = api.join_names(paths)
             raise ValueError(f"{names} is not a haproxy.cfg: it has no global, defaults, frontend or backend section")
-        return _parse_balancer(lines, parts, files)
+        balancer = _parse_balancer(lines, paths, files)
+        return replace(balancer, notes=(*balancer.notes, *_list_owner_notes(sources, lines)))
 
 
-def _validate_lines(path: str, lines: Iterable[Line]) -> Iterator[Line]:
+def _list_owner_notes(sources: Sequence[SourceFile], lines: Sequence[Line]) -> Iterator[str]:
+    """The files that are never edited, for backends that have no state file either."""
+    text_by_path = {source.path: source.text for source in sources}
+    sections = (
+        backend.lines for backend in parse_backends(lines).values() if backend.addresses and not backend.state_file
+    )
+    for header, *_, last in sections:
+        if tool := find_managing_tool(text_by_path[header.path], header.number, last.number):
+            fix = describe_template_lines(str(Path(sources[0].path).absolute()))
+            yield f"{tool} manages {header.path}, so it is not edited: {fix}"
+            return
+
+
+def _validate_lines(lines: Iterable[Line]) -> Iterator[Line]:
     """Raises ValueError for a line that HAProxy refuses and that would be misread."""
     for line in lines:
         if line.has_open_quote:
-            raise ValueError(f"{path}: line {line.number}: the quote is not closed")
+            raise ValueError(f"{line.path}: line {line.number}: the quote is not closed")
         checked = line.words[:3] if line.words[0] in ("server", "stats", "backend", "listen") else line.words[:1]
         if invalid := next((word for word in checked if not word.isascii()), ""):
             fix = api.suggest_replacement(invalid) or "use ASCII letters"
-            raise ValueError(f"{path}: line {line.number}: HAProxy does not accept {invalid!r}: {fix}")
+            raise ValueError(f"{line.path}: line {line.number}: HAProxy does not accept {invalid!r}: {fix}")
         yield line
 
 
-def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
+def _parse_balancer(lines: Sequence[Line], paths: Sequence[str], files: api.Files) -> api.WrittenBalancer:
     unconditional = [line for line in lines if not line.condition]
     draft = DiscoveredBalancerConfig(parse_backends(unconditional), dict(_list_host_headers(unconditional)))
     section = ""
@@ -125,9 +138,7 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
     frontends = tuple(_read_frontends(unconditional, draft, tcp_backends))
     with_conditions = parse_backends(lines) if len(lines) > len(unconditional) else draft.backend_configs
     socket, notes = choose_socket(draft.sockets, files)
-    if len(parts) > 1:
-        draft.notes.append(f"{NO_CONFIG_EFFECT}: `config` needs a configuration in one file")
-    config = _make_config_setting(socket, parts)
+    config = _make_config_setting(socket, paths)
     return api.WrittenBalancer(
         settings={"socket": socket, **config, "backends": tuple(draft.backends)},
         servers=tuple(
@@ -183,9 +194,12 @@ def _list_ca_files(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> It
                 yield str(Path(folder, path))
 
 
-def _make_config_setting(socket: str, parts: Sequence[str]) -> dict[str, str]:
-    """The setting with which changes last, which needs a Unix socket and a configuration in one file."""
-    return {"config": str(Path(parts[0]).absolute())} if len(parts) == 1 and not socket.startswith("tcp:") else {}
+def _make_config_setting(socket: str, paths: Sequence[str]) -> dict[str, str | tuple[str, ...]]:
+    """The setting with which changes last, which needs a Unix socket."""
+    if socket.startswith("tcp:"):
+        return {}
+    absolute = tuple(str(Path(path).absolute()) for path in paths)
+    return {"config": absolute[0] if len(absolute) == 1 else absolute}
 
 
 def _parse_global_line(draft: DiscoveredBalancerConfig, line: Line, files: api.Files) -> None:

@@ -47,6 +47,8 @@ def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, ProxyConf
     options = _make_options(facts, words)
     with_cookie = ("cookie", "{server}") if cookie else ()
     line_options = _make_line_options(template, words) if facts else ("check",)
+    if facts and facts.may_disable_new_server:
+        line_options += ("enabled",)
     refusal = _check_algorithm(backend_row.get("algo", ""), facts)
     return Backend(
         name=name,

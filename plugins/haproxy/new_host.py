@@ -17,12 +17,12 @@ from plugins._shared.host.facts import InterfaceAddresses, ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.new_host import DEADLINE_S, list_missing_files
 
-from .config import read_remote_file
-from .config_file import Settings
+from .checker import Settings
+from .config import is_loaded_from_folder, read_remote_file
 from .configuration_check import verify_configuration
 from .new_certificates import compare_certificates
 from .new_servers import list_local_servers, list_server_differences
-from .sections import Line, parse_lines
+from .sections import Line, SourceFile, parse_files
 
 BASE_BY_FILE_KEYWORD = {
     **dict.fromkeys(("ca-file", "ca-verify-file", "crl-file"), "ca-base"),
@@ -48,8 +48,8 @@ async def compare_hosts(
     wanted = await _read_lines(peer, paths)
     present = await _read_lines(host, paths)
     if not wanted:
-        raise api.Refused(f"{settings.config} on {source} is missing or empty")
-    differences = list_server_differences(wanted, present, settings.config)
+        raise api.Refused(f"{paths[0]} on {source} is missing or empty")
+    differences = list_server_differences(wanted, present, paths[0])
     copied = list(paths) if differences else []
     planned = wanted if differences else present
     if not differences and (error := await _find_error(new.shell, settings)):
@@ -85,8 +85,13 @@ async def _read_lines(host: CommandRunner, paths: Sequence[str]) -> list[Line]:
     listing = await host.run(["env", "LC_ALL=C", "find", "-L", *paths, "-maxdepth", "1", "-type", "f"])
     if "Permission denied" in listing.stderr:
         raise ReadError(f"this user cannot open the folder of {paths[0]} on {host.host}")
-    files = [file for file in listing.stdout.splitlines() if file in paths or file.endswith(".cfg")]
-    return list(parse_lines("\n".join([await read_remote_file(file, host, closed_files) for file in files])))
+    found = sorted(listing.stdout.splitlines())
+    files = [file for path in paths for file in found if _is_loaded(file, path)]
+    return parse_files([SourceFile(file, await read_remote_file(file, host, closed_files)) for file in files])
+
+
+def _is_loaded(file: str, path: str) -> bool:
+    return file == path or (posixpath.dirname(file) == path.rstrip("/") and is_loaded_from_folder(file))
 
 
 async def _find_error(shell: api.Shell, settings: Settings) -> str:

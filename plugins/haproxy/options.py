@@ -4,7 +4,7 @@ This list is the same for HAProxy 2.5 to 3.4, except `cookie`. `default-server` 
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import islice
 
@@ -88,9 +88,26 @@ def parse_options(words: Iterable[str]) -> dict[str, str]:
     for word in rest:
         if word.startswith("no-"):
             options.pop(word.removeprefix("no-"), None)
-        has_value = word in OPTIONS_WITH_VALUE or word.startswith("set-proxy-v2-tlv-fmt(")
-        options[word] = next(rest, "") if has_value else ""
+        options[word] = next(rest, "") if _has_value(word) else ""
     return options
+
+
+def find_keywords(words: Sequence[str]) -> Iterator[int]:
+    """The positions of the parameters' names; the other words are their values."""
+    position = 0
+    while position < len(words):
+        yield position
+        position += 2 if _has_value(words[position]) else 1
+
+
+def find_state(words: Sequence[str]) -> str | None:
+    """The last of `disabled` and `enabled`, or of the variables that may stand for either; None without any."""
+    keywords = [words[position] for position in find_keywords(words)]
+    return next((word for word in reversed(keywords) if word in ("disabled", "enabled") or word[:1] == "$"), None)
+
+
+def _has_value(word: str) -> bool:
+    return word in OPTIONS_WITH_VALUE or word.startswith("set-proxy-v2-tlv-fmt(")
 
 
 def select_shared_options(words: Iterable[str]) -> tuple[str, ...]:

@@ -7,7 +7,8 @@ import msgspec
 
 from console.api import parse_digits
 
-from .options import parse_options
+from .options import find_state, parse_options
+from .sections import OPTION_POSITIONS, Line
 
 MAX_TEMPLATE_SERVERS = 10_000
 TIME_PATTERN = re.compile(r"([0-9]{1,12})(us|ms|s|m|h|d)?")
@@ -68,6 +69,16 @@ class ProxyConfig(msgspec.Struct):
     """The section `global` lets every warning prevent a start."""
     reload_limit: str = ""
     """The line `hard-stop-after` of the section `global`."""
+    lines: list[Line] = []
+    """The first line of the section, and all others."""
+    lines_by_server: dict[str, list[Line]] = {}
+    has_namesake: bool = False
+    """Another section has its name, and a condition that is not understood may choose between them."""
+    state_doubt: str | None = None
+    """The condition or variable that decides whether `default-server` has `disabled`, if only HAProxy knows it."""
+    state_doubt_by_server: dict[str, str] = {}
+    servers_with_disabled_default: set[str] = set()
+    """Those that are disabled, or may be, unless their own line says otherwise."""
 
     def make_derived_section(self) -> ProxyConfig:
         """A new section that has this one as its defaults."""
@@ -82,6 +93,7 @@ class ProxyConfig(msgspec.Struct):
             inherited_check_rules=self.check_rules,
             default_backend=self.default_backend,
             state_file_scope=self.state_file_scope,
+            state_doubt=self.state_doubt,
         )
 
     @property
@@ -139,11 +151,18 @@ class ProxyConfig(msgspec.Struct):
 
     def is_server_disabled(self, server: str) -> bool:
         """Whether it starts in maintenance; the last of `disabled` and `enabled` applies."""
-        states = [word for word in self.get_effective_server_options(server) if word in ("disabled", "enabled")]
-        return states[-1:] == ["disabled"]
+        options = self.get_effective_server_options(server)
+        return "disabled" in options and find_state(options) == "disabled"
 
-    def apply_directive(self, words: list[str], backends: Mapping[str, ProxyConfig]) -> None:
+    @property
+    def may_disable_new_server(self) -> bool:
+        """Whether a new line may inherit `disabled`, at some place in the section."""
+        return "disabled" in self.default_server_options or self.state_doubt is not None
+
+    def apply_line(self, line: Line, backends: Mapping[str, ProxyConfig]) -> None:
         """`backends` are those before this line, from which a server can inherit."""
+        self.lines.append(line)
+        words = line.words
         if words[0] in ("server", "server-template", "default-server") and "from" in words[1:-1]:
             source = words[words.index("from") + 1]
             self.options_by_source[source] = self._find_source_options(source, backends)
@@ -151,12 +170,13 @@ class ProxyConfig(msgspec.Struct):
             case ["default-server", "name", name, *rest]:
                 self.named_default_options[name] = self._inherit(rest, self.named_default_options.get(name, ()))
             case ["default-server", *rest]:
+                self._follow_default_state(line)
                 self.default_server_options = self.add_inherited_options(rest)
             case ["server", name, address, *rest]:
-                self._add_server(name, address, tuple(rest))
+                self._add_server(line, name, address, tuple(rest))
             case ["server-template", prefix, numbers, address, *rest]:
                 for name in _expand_template(prefix, numbers):
-                    self._add_server(name, address, tuple(rest))
+                    self._add_server(line, name, address, tuple(rest))
                     self.template_servers.add(name)
             case _:
                 self._apply_routing(words)
@@ -193,7 +213,30 @@ class ProxyConfig(msgspec.Struct):
             case ["disabled" | "enabled" as state]:
                 self.disabled = state == "disabled"
 
-    def _add_server(self, name: str, address: str, parameters: tuple[str, ...]) -> None:
+    def _follow_default_state(self, line: Line) -> None:
+        """The condition of a whole backend leaves no doubt: without that section, it would have no servers."""
+        state = find_state(line.words[OPTION_POSITIONS["default-server"] :])
+        if state is None:
+            return
+        header = self.lines[0]
+        is_certain = not line.condition or (header.words[0] != "defaults" and line.depth == header.depth)
+        if state.startswith("$"):
+            self.state_doubt = state
+        elif is_certain:
+            self.state_doubt = None
+        elif state != (find_state(self.default_server_options) or "enabled"):
+            self.state_doubt = f"`{line.condition}`"
+
+    def _add_server(self, line: Line, name: str, address: str, parameters: tuple[str, ...]) -> None:
+        self.lines_by_server.setdefault(name, []).append(line)
+        own_state = find_state(parameters)
+        if own_state is None and self.state_doubt:
+            self.state_doubt_by_server[name] = self.state_doubt
+        elif own_state and own_state.startswith("$"):
+            self.state_doubt_by_server[name] = own_state
+        source = parameters[:2] if parameters[:1] == ("from",) else ()
+        if self.state_doubt or find_state(self.add_inherited_options(source)) == "disabled":
+            self.servers_with_disabled_default.add(name)
         self.options_by_server[name] = parameters
         self.addresses[name] = address
         self.effective_options_by_server[name] = self.add_inherited_options(parameters)

@@ -1,13 +1,15 @@
-"""Splits haproxy.cfg into lines and words."""
+"""Splits the files of HAProxy's configuration into lines and words. Everything that reads or edits them begins here."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec
+from msgspec.structs import replace
 
 from console.api import Immutable
 
-from .tokenizer import Variables, split_words
+from .conditions import evaluate_condition
+from .tokenizer import ProcessFacts, Variables, split_words
 
 SECTION_KEYWORDS = frozenset(
     {"global", "defaults", "frontend", "backend", "listen", "resolvers", "peers", "userlist", "cache", "program"}
@@ -16,8 +18,17 @@ SECTION_KEYWORDS = frozenset(
 )
 """The keywords that start a section, up to HAProxy 3.4."""
 CONDITION_KEYWORDS = frozenset({".if", ".elif", ".else", ".endif"})
-CONSTANT_CONDITION_PATTERN = re.compile(r"\d*")
-"""A condition that does not depend on the version or the environment of HAProxy."""
+OPTION_POSITIONS = {"server": 3, "server-template": 4, "default-server": 1}
+"""Where the parameters of servers begin. Plans show them, so they never get a value from the environment."""
+VARIABLE_NAME_PATTERN = re.compile(r"(?:\$\{?|\bdefined\()([A-Za-z_]\w*)", re.ASCII)
+OVERWRITTEN_NAME_PATTERN = re.compile(r"^\s*(?:setenv\s+(\w+)|unsetenv\s+([^#\n]*))", re.MULTILINE)
+
+
+class SourceFile(Immutable):
+    """One file of the configuration."""
+
+    path: str
+    text: str
 
 
 class Line(Immutable):
@@ -31,10 +42,33 @@ class Line(Immutable):
     """Name and value of each variable for which the default was used."""
     has_open_quote: bool = False
     """A quote is not closed: HAProxy refuses the file."""
+    path: str = ""
+    text: str = ""
+    """As it is written, without indentation and line end."""
+    depth: int = 0
+    """The number of `.if` blocks around it."""
+
+    @property
+    def place(self) -> str:
+        return f"line {self.number} of {self.path}" if self.path else f"line {self.number}"
 
 
-def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]:
-    """The lines in order, without those of conditions that are always false."""
+def parse_files(files: Iterable[SourceFile], process: ProcessFacts | None = None) -> list[Line]:
+    """The lines of all files in order; a variable that one file sets applies to the later ones."""
+    variables = Variables(environment=process.environment, version=process.version) if process else Variables()
+    return [line for file in files for line in parse_lines(file.text, variables, file.path)]
+
+
+def list_variable_names(files: Sequence[SourceFile]) -> set[str]:
+    """The variables that the files take from the environment. A running process has lost those that they overwrite."""
+    lines = (line for file in files for line in file.text.split("\n") if not line.lstrip().startswith("#"))
+    used = {name for line in lines for name in VARIABLE_NAME_PATTERN.findall(line)}
+    overwritten = (" ".join(names) for file in files for names in OVERWRITTEN_NAME_PATTERN.findall(file.text))
+    return used.difference(*map(str.split, overwritten))
+
+
+def parse_lines(text: str, variables: Variables | None = None, path: str = "") -> Iterator[Line]:
+    """The lines of one file in order, without those of conditions that are known to be false."""
     variables = variables or Variables()
     conditions: list[_Condition] = []
     section = ""
@@ -46,7 +80,7 @@ def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]
         if not words:
             continue
         if words[0] in CONDITION_KEYWORDS:
-            _apply_branch(conditions, words)
+            _apply_branch(conditions, words, line, variables)
             continue
         if any(block.is_active is False for block in conditions):
             continue
@@ -56,8 +90,18 @@ def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]
             section_condition = condition
         elif section == "global" and not condition:
             variables.apply_directive(words)
-        assumed = tuple(variables.used_defaults.items())
-        yield Line(number, words, condition or section_condition, assumed, has_open_quote=tokens is None)
+        elif variables.environment and (position := OPTION_POSITIONS.get(words[0])):
+            words[position:] = (split_words(line, replace(variables, environment={})) or [])[position:]
+        yield Line(
+            number,
+            words,
+            condition or section_condition,
+            tuple(variables.used_defaults.items()),
+            has_open_quote=tokens is None,
+            path=path,
+            text=line.strip(" \t\r"),
+            depth=len(conditions),
+        )
 
 
 class _Condition(msgspec.Struct):
@@ -68,24 +112,20 @@ class _Condition(msgspec.Struct):
     """Whether this branch or an earlier one applies."""
 
 
-def _apply_branch(conditions: list[_Condition], words: list[str]) -> None:
+def _apply_branch(conditions: list[_Condition], words: list[str], line: str, variables: Variables) -> None:
+    written = " ".join(split_words(line, Variables()) or words)
+    result = evaluate_condition(" ".join(words[1:]), variables)
     if words[0] == ".if":
-        is_active = _evaluate(words)
-        conditions.append(_Condition(" ".join(words), is_active, is_active))
+        conditions.append(_Condition(written, result, result))
     elif words[0] == ".endif" and conditions:
         conditions.pop()
     elif conditions:
         current = conditions[-1]
-        applies = True if words[0] == ".else" else _evaluate(words)
+        applies = True if words[0] == ".else" else result
         if words[0] == ".elif":
-            current.text = " ".join(words)
+            current.text = written
         if current.has_matched or applies is False:
             current.is_active = False
         else:
             current.has_matched = applies if current.has_matched is False else None
             current.is_active = current.has_matched
-
-
-def _evaluate(words: list[str]) -> bool | None:
-    text = " ".join(words[1:])
-    return bool(text.strip("0")) if CONSTANT_CONDITION_PATTERN.fullmatch(text) else None

@@ -130,6 +130,15 @@ def add_free_slots(backend: Backend, states: ServerStates, servers: Iterable[Poo
     )
 
 
+def list_disabled_at_start(backend: str, states: ServerStates) -> dict[str, bool]:
+    """The servers of a backend, and whether the configuration disabled them when the process started."""
+    return {
+        server: bool(state.admin_state_flags & DISABLED_IN_CONFIG_BIT)
+        for (name, server), state in states.items()
+        if name == backend
+    }
+
+
 def parse_status(status: str, flags: int, check: Health, tracked: str) -> ServerStatus:
     """Only the flags show who has set a state, and that a server with a failed check is also drained."""
     admin = parse_forced_state(flags)

@@ -7,11 +7,13 @@ from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
 from plugins._shared.host.scripts import load_script
 
-from .state_lines import OWNER_MARK
+from .state_lines import OWN_FILE_SUFFIX, OWNER_MARK, format_state_lines
 
 WRITE_TIMEOUT_S = 10.0
 READ_SCRIPT = """\
-if [ -L "$1" ]; then echo link; elif [ -w "${1%/*}" ]; then echo writable; else echo read-only; fi
+folder=${1%/*}
+[ -e "$folder" ] || folder=${folder%/*}
+if [ -L "$1" ]; then echo link; elif [ -w "$folder" ]; then echo writable; else echo read-only; fi
 cat -- "$1"
 """
 WRITE_SCRIPT = load_script(__file__, "write_state_file.sh")
@@ -30,6 +32,9 @@ class StateFileAccess:
         with override_output_limit(api.CONFIG_LIMIT_BYTES):
             result = await self.commands.run(["sh", "-c", READ_SCRIPT, "sh", path])
             access, _, text = result.stdout.partition("\n")
+            if result.status and "No such file" in result.stderr and path.endswith(OWN_FILE_SUFFIX):
+                text = format_state_lines({})  # the first write creates it
+                result = api.Completed(status=0, stdout=text, stderr="")
             is_closed = "Permission denied" in result.stderr and bool(result.status)
             if access == "writable" and not is_closed:
                 self._sudo_paths.discard(path)

@@ -4,7 +4,6 @@ import shlex
 import time
 from collections.abc import Collection, Iterator, Mapping
 from math import inf
-from posixpath import dirname
 
 from msgspec.structs import replace
 
@@ -12,15 +11,24 @@ from console import api
 from console.api import Admin
 
 from .checks import split_address
+from .loaded_files import LoadedFiles
 from .proxies import ProxyConfig
 from .state_access import StateFileAccess
-from .state_lines import OWNER_MARK, ServerKey, StateLine, format_state_lines, parse_state_lines
+from .state_lines import (
+    OWN_FILE_SUFFIX,
+    OWNER_MARK,
+    ServerKey,
+    StateLine,
+    format_state_lines,
+    name_own_file,
+    parse_state_lines,
+)
+from .state_overrides import find_overruled_port, list_site_overrides
 from .state_rules import RunningProcess, StateRules
 from .zero_warning import WarningPolicy, WarningPolicyReader
 
 POLL_INTERVAL_S = 30.0
 RETRY_INTERVAL_S = 5.0
-OWN_FILE_SUFFIX = "/watchkeeper/servers.state"
 LAST_SERVER_REASON = "the state file never takes the last server of a backend out of service"
 
 
@@ -41,7 +49,7 @@ class StateFiles:
         self.config: Mapping[str, ProxyConfig] = {}
         self.config_problem = ""
         """Why the last read of haproxy.cfg has failed; `config` is then outdated or empty."""
-        self.standard_path = dirname(config_path) + OWN_FILE_SUFFIX
+        self.standard_path = name_own_file(config_path)
         self._access = access
         self._process = RunningProcess()
         self._process_read_s = -inf
@@ -50,6 +58,8 @@ class StateFiles:
         self._contents: dict[str, FileContent] = {}
         self._compared_states: list[Admin] = []
         self._due_s = -inf
+        self._unwritable: dict[str, str] = {}
+        """Why HAProxy would not see a new file at that path."""
 
     @property
     def is_used(self) -> bool:
@@ -57,6 +67,19 @@ class StateFiles:
 
     def mark_outdated(self) -> None:
         self._due_s = -inf
+
+    def use_host_paths(self, config: Mapping[str, ProxyConfig], loaded: LoadedFiles) -> None:
+        """Give the backends the paths that their state files have on the host, which differ for a container."""
+        view = loaded.view
+        if view is None:
+            return
+        for backend in (backend for backend in config.values() if backend.state_file.startswith("/")):
+            seen = backend.state_file
+            on_host = view.to_host_path(seen)
+            backend.state_file = on_host or f"/proc/{loaded.master_pid}/root{seen}"
+            self._unwritable.pop(backend.state_file, None)
+            if on_host is None or view.is_mount_point(seen):
+                self._unwritable[backend.state_file] = f"the folder of {seen} is not mounted from the host"
 
     def record_process(self, process: RunningProcess, began_s: float) -> None:
         """Reads overlap, and one that began before the last change must not decide what is saved next."""
@@ -87,8 +110,12 @@ class StateFiles:
         except api.Refused as refusal:
             self._due_s = time.monotonic() + RETRY_INTERVAL_S
             return replace(self._contents.get(path, unread), lines=None, problem=f"cannot read {path}: {refusal}")
+        is_missing = text is None and api.classify(problem).code is api.ReasonCode.NO_SUCH_FILE
+        if is_missing and unread.is_foreign:
+            return replace(unread, lines={})
         if text is None:
             return replace(unread, problem=f"{problem}. `watchkeeper config roles` prints the set-up")
+        problem = self._unwritable.get(path, problem)
         lines = parse_state_lines(text)
         is_foreign = OWNER_MARK not in text.split("\n")
         return FileContent(lines=lines or {}, is_foreign=is_foreign, is_damaged=lines is None, problem=problem)
@@ -142,6 +169,20 @@ class StateFiles:
         """None unless a file of this console applies to the server."""
         path = self.find_own_path(backend)
         return dict(self._list_saved_states(path)).get((backend, server)) if path else None
+
+    def list_overrides(self, name: str) -> tuple[api.StateOverride, ...]:
+        """What the file of a backend overrules in its lines. In its own file, a console changes all but the port."""
+        backend = self.config.get(name)
+        content = self._contents.get(backend.state_file) if backend else None
+        if backend is None or content is None:
+            return ()
+        if content.is_foreign:
+            return tuple(list_site_overrides(name, backend, content.lines, self._process.states))
+        return tuple(
+            api.StateOverride(server=server, path=backend.state_file, port=port)
+            for (owner, server), line in (content.lines or {}).items()
+            if owner == name and (port := find_overruled_port(backend, server, [line.port]))
+        )
 
     def list_closed_servers(self, backend: str) -> set[str]:
         """Those that a file of this console keeps out of service. It needs no running process."""
@@ -203,7 +244,7 @@ class StateFiles:
         for key, entry in rules.list_servers().items():
             if entry.server not in self.config[entry.backend].addresses:
                 continue
-            admin = rules.lines[key].admin if key in rules.lines else Admin.READY
+            admin = rules.lines[key].predict_admin(is_disabled=False) if key in rules.lines else Admin.READY
             saved = api.SavedState(
                 path=path,
                 admin=None if content.lines is None else admin,

@@ -1,15 +1,17 @@
 """The text of HAProxy's state file. Pure."""
 
 from collections.abc import Mapping
+from posixpath import dirname
 
 from console.api import Admin, Immutable, parse_digits
 
-from .servers import AdminFlag, parse_forced_state
+from .servers import DISABLED_IN_CONFIG_BIT, AdminFlag, parse_forced_state
 
 FORMAT_VERSION = "1"
 MIN_FIELDS = 20
 OWNER_MARK = "# Written by Watchkeeper"
 """A file without this line belongs to the site, and is never written."""
+OWN_FILE_SUFFIX = "/watchkeeper/servers.state"
 RUNNING = 2
 
 ServerKey = tuple[str, str]
@@ -23,6 +25,25 @@ class StateLine(Immutable):
     port: int
     is_stopped: bool = False
     """HAProxy warns when it loads such a line. Watchkeeper 0.4.0 wrote it for maintenance."""
+    was_disabled: bool = False
+    """The configuration disabled the server then. If that has changed since, the configuration decides its state."""
+    is_drained: bool = False
+    """Also beside maintenance."""
+    weight: int = 1
+    configured_weight: int = 1
+    """`weight` applies only while the configuration still has this one."""
+
+    def predict_admin(self, *, is_disabled: bool) -> Admin:
+        """The state with which HAProxy starts a server whose line is disabled, or is not."""
+        is_closed = self.admin is Admin.MAINT if is_disabled is self.was_disabled else is_disabled
+        if is_closed:
+            return Admin.MAINT
+        return Admin.DRAIN if self.is_drained else Admin.READY
+
+
+def name_own_file(config_path: str) -> str:
+    """The path that the set-up proposes for the state file."""
+    return dirname(config_path) + OWN_FILE_SUFFIX
 
 
 def parse_state_lines(text: str) -> dict[ServerKey, StateLine] | None:
@@ -40,8 +61,16 @@ def format_state_lines(lines: Mapping[ServerKey, StateLine]) -> str:
 
 
 def _parse_row(row: list[str]) -> StateLine:
-    admin = parse_forced_state(parse_digits(row[6]) or 0)
-    return StateLine(admin, port=parse_digits(row[18]) or 0, is_stopped=parse_digits(row[5]) != RUNNING)
+    operational, flags, weight, configured_weight = (parse_digits(word) or 0 for word in row[5:9])
+    return StateLine(
+        parse_forced_state(flags),
+        port=parse_digits(row[18]) or 0,
+        is_stopped=operational != RUNNING,
+        was_disabled=bool(flags & DISABLED_IN_CONFIG_BIT),
+        is_drained=bool(flags & AdminFlag.FORCED_DRAIN),
+        weight=weight,
+        configured_weight=configured_weight,
+    )
 
 
 def _format_line(backend: str, server: str, admin: Admin, port: int) -> str:

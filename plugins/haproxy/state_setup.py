@@ -1,16 +1,18 @@
 """The one-time set-up with which a drain lasts through the reloads and restarts of other programs."""
 
 import shlex
+from collections.abc import Sequence
 from posixpath import dirname
 
 from msgspec.structs import replace
 
 from console.api import Permission, Refused
 
-from .config import read_config
+from .config import parse_backends, read_config
 from .runtime import RuntimeApi
+from .sections import parse_files
 from .state_file import StateFiles
-from .state_lines import FORMAT_VERSION, OWNER_MARK
+from .state_lines import FORMAT_VERSION, OWNER_MARK, name_own_file
 
 READ_TIMEOUT_S = 10.0
 PURPOSE = "OPTIONAL: lasting drains"
@@ -25,8 +27,16 @@ FOREIGN_FILE_NOTE = (
 )
 
 
+def describe_template_lines(config_path: str) -> str:
+    """What the template of another tool needs, so that drains last without an edit of its file."""
+    return (
+        f"for lasting drains, give its template `server-state-file {name_own_file(config_path)}` in "
+        "`global`, and `load-server-state-from-file global` in `defaults`"
+    )
+
+
 async def list_setup_steps(
-    name: str, config_path: str, runtime: RuntimeApi, files: StateFiles
+    name: str, paths: Sequence[str], runtime: RuntimeApi, files: StateFiles
 ) -> tuple[Permission, ...]:
     """Only a note for a site with its own file, because HAProxy loads just one.
 
@@ -34,7 +44,7 @@ async def list_setup_steps(
     """
     place = Permission(where=f"haproxy.cfg of {name} ({PURPOSE})", host=name)
     try:
-        config = await read_config(config_path, runtime, READ_TIMEOUT_S)
+        config = parse_backends(parse_files(await read_config(paths, runtime, READ_TIMEOUT_S)))
     except Refused as problem:
         return (replace(place, note=f"The set-up depends on this file, which cannot be read: {problem}"),)
     for used in sorted({backend.state_file for backend in config.values()} - {""}):

@@ -5,6 +5,8 @@ from collections.abc import Iterator, Mapping
 
 import msgspec
 
+from console.api import Immutable
+
 PLAIN_WORD_PATTERN = re.compile(r"[^ \t\r\v\f]+")
 TOKEN_PATTERN = re.compile(
     r"""(?P<space>[ \t\r\v\f]+)|(?P<comment>\#.*)|'(?P<strong>[^']*)'|"(?P<weak>(?:\\.|[^"\\])*)"
@@ -17,14 +19,31 @@ SUBSTITUTION_PATTERN = re.compile(rf"{ESCAPE_SYNTAX}|\\(?P<dollar>\$)|{VARIABLE_
 CONTROL_ESCAPES = {"r": "\r", "n": "\n", "t": "\t"}
 
 
+class ProcessFacts(Immutable):
+    """What the meaning of a configuration depends on, besides its text."""
+
+    version: str = ""
+    """Empty if it is unknown."""
+    environment: Mapping[str, str | None] = {}
+    """None: that variable is not set. One that is missing here is unknown. The values may be secret."""
+
+
 class Variables(msgspec.Struct):
-    """The environment variables that the configuration itself sets, or gives a default value."""
+    """The variables at one place of the configuration: those that it has set, and those of the process."""
 
     values: dict[str, str] = {}
     defaults: dict[str, str] = {}
     """Values that the environment of HAProxy can override."""
     used_defaults: dict[str, str] = {}
     """The default values that were used since this was last emptied."""
+    environment: Mapping[str, str | None] = {}
+    version: str = ""
+
+    def is_defined(self, name: str) -> bool | None:
+        """None if only HAProxy knows."""
+        if name in self.values or name in self.defaults:
+            return True
+        return self.environment[name] is not None if name in self.environment else None
 
     def apply_directive(self, words: list[str]) -> None:
         """Apply a line of the section `global`."""
@@ -44,6 +63,9 @@ class Variables(msgspec.Struct):
         if groups["expand"]:
             return None
         default = self.defaults.get(name, groups["default"])
+        if name not in self.values and name in self.environment:
+            value = self.environment[name]
+            return default or "" if value is None else value
         if name not in self.values and default is not None:
             self.used_defaults[name] = default
         return self.values.get(name, default)
@@ -68,6 +90,19 @@ def split_words(line: str, variables: Variables) -> list[str] | None:
             in_word = True
         words[-1] += _expand_token(kind, text, variables)
     return words
+
+
+def find_word_spans(line: str) -> list[tuple[int, int]]:
+    """Where each word of `split_words` begins and ends in the line."""
+    spans: list[tuple[int, int]] = []
+    offset = 0
+    while (match := TOKEN_PATTERN.match(line, offset)) and match.lastgroup != "comment":
+        if match.lastgroup != "space":
+            continues_word = bool(spans) and spans[-1][1] == offset
+            start = spans.pop()[0] if continues_word else offset
+            spans.append((start, match.end()))
+        offset = match.end()
+    return spans
 
 
 def _tokenize(line: str) -> Iterator[tuple[str, str]]:

@@ -37,6 +37,7 @@ from plugins.haproxy.answers import parse_info, parse_server_states, parse_stat
 from plugins.haproxy.bypasses import select_managed_entries
 from plugins.haproxy.config import parse_config
 from plugins.haproxy.dynamic_servers import make_backend
+from plugins.haproxy.sections import SourceFile
 from plugins.haproxy.server_lines import parse_server_lines
 from plugins.haproxy.servers import parse_pool_members
 from plugins.mongodb.documents import MemberReadings, make_failed_view, make_member_view
@@ -106,7 +107,7 @@ def haproxy(answers: Mapping[str, str]) -> object:
     return (
         select_managed_entries(parse_pool_members("lb1", rows, states, config, "2.8.25"), rows, config, backends),
         [make_backend(name, rows, config, "2.8.25") for name in backends],
-        parse_server_lines(answers["config"]),
+        parse_server_lines([SourceFile("haproxy.cfg", answers["config"])]),
     )
 
 

@@ -118,7 +118,8 @@ def _choose_sanitizer(kind: type) -> Callable[[Any], Any]:
         fields = get_field_types(kind)
         texts = tuple(name for name, hint in fields.items() if hint is str)
         others = tuple(name for name, hint in fields.items() if hint is not str and _may_contain_text(hint))
-        return partial(_sanitize_fields, _make_getter(texts), texts, others)
+        limit = getattr(kind, "max_text_length", MAX_TEXT_LENGTH)
+        return partial(_sanitize_fields, _make_getter(texts), texts, others, limit)
     return _keep
 
 
@@ -126,11 +127,11 @@ def _keep(value: Any) -> Any:
     return value
 
 
-def _sanitize_text(text: str) -> str:
+def _sanitize_text(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
     if _is_safe(text):
         return text
     if not isinstance(text, Reason):
-        return clean(text)
+        return clean(text, limit)
     if text.code is ReasonCode.CONFIGURATION:  # its fix is the next step, so a long error must not cut it off
         return Reason(clean(text.problem), text.code, fix=clean(text.fix))
     limit = MAX_GRANT_TEXT_LENGTH if text.code is ReasonCode.MISSING_ROLE else MAX_TEXT_LENGTH
@@ -143,19 +144,23 @@ def _sanitize_tuple(values: tuple[Any, ...]) -> tuple[Any, ...]:
 
 
 def _sanitize_fields(
-    get_texts: Callable[[Any], Iterable[str]], texts: tuple[str, ...], others: tuple[str, ...], value: Any
+    get_texts: Callable[[Any], Iterable[str]], texts: tuple[str, ...], others: tuple[str, ...], limit: int, value: Any
 ) -> Any:
     try:  # all texts together: there may be thousands of values, and nearly all texts are safe
         safe = _is_safe("".join(get_texts(value)))
     except TypeError:  # a plugin gave something else than a text
         safe = False
-    changed = {} if safe else {name: _sanitize(getattr(value, name)) for name in texts}
+    changed = {} if safe else {name: _sanitize_field(getattr(value, name), limit) for name in texts}
     for name in others:
         before = getattr(value, name)
         after = _sanitize(before)
         if after is not before:
             changed[name] = after
     return replace(value, **changed) if changed else value
+
+
+def _sanitize_field(value: Any, limit: int) -> Any:
+    return _sanitize_text(value, limit) if type(value) is str else _sanitize(value)
 
 
 def _make_getter(names: tuple[str, ...]) -> Callable[[Any], Iterable[str]]:

@@ -17,6 +17,8 @@ from console.cluster.snapshot.pools import (
     PoolMember,
     SavedState,
     ServerPoolEntries,
+    StateOverride,
+    UneditableLine,
     WrittenLine,
     get_pool_state_key,
     reuse_unchanged_entries,

@@ -4,11 +4,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import cached_property, lru_cache
 from operator import attrgetter, is_
+from typing import ClassVar
 
 from msgspec import field
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable, Uncompared, list_compared_fields
+from console.base.values.text import sanitize
 from console.cluster.snapshot.bypass import Bypass
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.snapshot.outcomes import AnswerCounters, Fault, Traffic
@@ -245,6 +247,8 @@ class PoolMember(Immutable, kw_only=True):
 class WrittenLine(Immutable, kw_only=True):
     """A server's line in the load balancer's configuration, in the load balancer's own syntax."""
 
+    max_text_length: ClassVar[int] = 4096
+    """A plan writes these texts back, so they are not cut like others."""
     server: str
     line: str
     ready: str
@@ -270,6 +274,35 @@ class WrittenLine(Immutable, kw_only=True):
 
     def format_with_weight(self, weight: int) -> str:
         return self.weighed.replace("{weight}", str(weight))
+
+    @property
+    def can_be_stored(self) -> bool:
+        """Whether a snapshot keeps it unchanged. It would mask a password, and escape what is not printable."""
+        return sanitize(self) == self
+
+
+class UneditableLine(Immutable, kw_only=True):
+    """A server whose line in the load balancer's configuration is unread, not understood, or shared with others."""
+
+    server: str
+    reason: str
+    is_disabled: bool | None = None
+    """Whether the next start disables it; None: unknown."""
+
+
+class StateOverride(Immutable, kw_only=True):
+    """What a state file overrules in the line of one server, when the load balancer starts or reloads."""
+
+    server: str
+    path: str
+    states: tuple[Admin, ...] = ()
+    """Those that the line cannot give to the server."""
+    weight: int | None = None
+    """The weight that the line cannot give to it."""
+    port: int | None = None
+    """The port that the line has, and the server does not get."""
+    is_read: bool = True
+    """False: the file could not be read, so `states` has all that it may overrule."""
 
 
 class Backend(Immutable, kw_only=True):
@@ -313,6 +346,9 @@ class Backend(Immutable, kw_only=True):
     """Why no line of its configuration can be written; empty: it can."""
     written: tuple[WrittenLine, ...] = ()
     """Every server's line in the configuration, where it can be written."""
+    uneditable: tuple[UneditableLine, ...] = ()
+    """The other servers that the configuration has, or may have."""
+    overrides: tuple[StateOverride, ...] = ()
     missing: tuple[str, ...] = ()
     """Configured servers that were deleted at run time: the next reload adds them again."""
     free_slots: tuple[str, ...] = ()
@@ -329,6 +365,12 @@ class Backend(Immutable, kw_only=True):
     def line_written(self, server: str) -> WrittenLine | None:
         """The line of that server in the configuration, or None where it has none."""
         return next((written for written in self.written if written.server == server), None)
+
+    def find_uneditable_line(self, server: str) -> UneditableLine | None:
+        return next((line for line in self.uneditable if line.server == server), None)
+
+    def find_override(self, server: str) -> StateOverride | None:
+        return next((override for override in self.overrides if override.server == server), None)
 
     def line_of(self, server: str, address: str, weight: int, host: str = "") -> str:
         """The server's line for the configuration."""

@@ -44,8 +44,7 @@ BALANCER_ATTEMPTS = 4
 SETUP_TIMEOUT_S = 30.0
 """For a test of the flags, which includes the login to a host and several commands there."""
 LASTING_FIX = (
-    "Grant what `watchkeeper config roles` prints. If a tool such as Ansible or Puppet owns the file, set "
-    "`persist = false` in [safety] instead"
+    "Grant what `watchkeeper config roles` prints. To leave the file alone, set `persist = false` in [safety] instead"
 )
 WRONG_ADDRESS_FIX = "Correct its address in the cluster file"
 WRONG_PATH_FIX = "Correct `path` in the [health] table, or read the log of the server"
@@ -182,10 +181,13 @@ async def _check_changes_last(port: BalancerPort, view: BalancerView, persists: 
         backend.refuses_lines for backend in mark_unsupported_backends(port, view).pools if backend.refuses_lines
     ]
     if not refusals:
-        return "changes are written to its file; if Ansible or Puppet owns that, set `persist = false` in [safety]"
+        return "changes are written to its configuration"
     has_state_file = all(entry.saves_state for entry in view.servers)
     changes = "weights, added and removed servers" if has_state_file else "changes"
-    raise CheckWarned(f"a reload reverts {changes}: {refusals[0]}", LASTING_FIX)
+    cause = classify(refusals[0])
+    if cause.code is not ReasonCode.CONFIGURATION or not cause.fix:
+        raise CheckWarned(f"a reload reverts {changes}: {cause}", LASTING_FIX)
+    raise CheckWarned(f"a reload reverts {changes}: {cause.problem}", cause.fix[0].upper() + cause.fix[1:])
 
 
 async def _check_backends(view: BalancerView) -> str:

@@ -151,7 +151,7 @@ class CommandRunner:
     def make_command(self, argv: Sequence[str], *, privileged: bool = True, stdin: str = "") -> HostCommand:
         return HostCommand(
             argv=tuple(argv),
-            stdin=stdin.encode(),
+            stdin=stdin.encode(errors="surrogateescape"),
             timeout_s=self._deadline_s,
             uses_sudo=privileged and self.uses_sudo,
             sudo_user=self._sudo_user if privileged else "",

@@ -1,30 +1,62 @@
-"""Reads a text file on a host, and replaces it atomically, with a backup in the same directory."""
+"""Reads a text file on a host, and replaces its text.
 
+The file itself stays, because a container may have mounted it, and it may have hard links and a security label. The new
+text is completed and tested in a folder outside of /etc, which also has the previous text. See overwrite_file.sh.
+"""
+
+import base64
 import difflib
 import shlex
+import zlib
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from itertools import takewhile
 from pathlib import PurePosixPath
 
+from msgspec.structs import replace
+
 from console import api
 from console.internal_api import KEY_MASK
 from plugins._shared.host import sudo
 from plugins._shared.host.facts import ReadError
-from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 from plugins._shared.host.output import describe_failure, override_output_limit
 from plugins._shared.host.scripts import load_script
 from plugins._shared.host.sudo import SudoCommand
 
 COMMAND_TIMEOUT_S = 10.0
+OVERWRITE_TIMEOUT_S = 20.0
 REPLACE_PART_SCRIPT = load_script(__file__, "replace_part.sh")
+OVERWRITE_SCRIPT = load_script(__file__, "overwrite_file.sh")
+UNCHANGED_STATUS = 1
+ROOT_FOLDER = "/var/backups/watchkeeper"
+"""Only root can change its parents, so sudo rules may name the files in it."""
+MAKE_ROOT_FOLDER_ARGV = ("mkdir", "-p", "-m", "700", "--", ROOT_FOLDER)
+OWN_FOLDER_SCRIPT = """\
+folder=${TMPDIR:-/var/tmp}/watchkeeper-edits-$(id -u)
+[ -d "$folder" ] || mkdir -m 700 -- "$folder" || exit
+if [ -L "$folder" ] || [ ! -O "$folder" ]; then echo "cannot use $folder: another user owns it" >&2; exit 1; fi
+find "$folder" -type f -mtime +30 -delete
+printf %s "$folder"
+"""
+ENCODE_SCRIPT = '{ cat -- "$2" 2>/dev/null || $1 cat -- "$2"; } | base64'
 ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
     "lines that contain `.watchkeeper-`, only changes to the file are refused."
 )
 
-Validator = Callable[[str], Awaitable[str]]
-"""Checks a new file by its path: returns the error, or an empty string."""
+
+class Copies(api.Immutable):
+    """The files that an edit of one file needs."""
+
+    new: str
+    filler: str
+    """Blank lines, with which two texts become equally long."""
+    backup: str
+
+
+Validator = Callable[[Copies], Awaitable[str]]
+"""Checks the new file: returns the error, or an empty string."""
 
 
 class TextFile(api.Immutable):
@@ -39,6 +71,8 @@ class TextFile(api.Immutable):
     """Errors do not quote its lines."""
     masks_keys: bool = False
     """Its private keys stay on the host: `read` returns them masked, and `replace` keeps them as they are."""
+    keeps_bytes: bool = False
+    """Bytes that are not UTF-8 are read as surrogates, and written back as they were. Otherwise it is refused."""
 
     @property
     def commands(self) -> CommandRunner:
@@ -53,21 +87,26 @@ class TextFile(api.Immutable):
             limit_kib = api.CONFIG_LIMIT_BYTES // 1024
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is larger than {limit_kib} KiB")
         text = self.commands.get_output(content)
-        if "\ufffd" in text or len(text.encode()) != size:
-            fix = "save the file as UTF-8"
-            raise api.Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large; {fix}")
+        is_damaged = "\ufffd" in text
+        if is_damaged and self.keeps_bytes:
+            text = await self._read_bytes()
+        if (is_damaged and not self.keeps_bytes) or len(text.encode(errors="surrogateescape")) != size:
+            problem = f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large"
+            raise api.Refused(api.Reason(problem, api.ReasonCode.CONFIGURATION, fix="save the file as UTF-8"))
         return text
 
     async def find_write_problem(self) -> str:
         """Why the file cannot be replaced, from a dry run; empty: it can."""
         try:
-            target, _ = await api.run_together(self._resolve_path(), self.read())
+            target, _, is_read_only = await api.run_together(self._resolve_path(), self.read(), self._is_read_only())
+            if is_read_only:
+                problem = f"{self.path} on {self.host} is on a read-only file system"
+                return api.Reason(problem, api.ReasonCode.CONFIGURATION, fix="mount it writable")
             if self.sudo:
                 return await self._find_sudo_problem(target)
-            for argv in (("test", "-w", target), ("test", "-w", str(PurePosixPath(target).parent))):
-                if (await self.commands.run(argv)).status:
-                    fix = "set `sudo = true` if sudo is allowed there"
-                    return api.Reason(f"'{shlex.join(argv)}' failed: this user has no write permission", fix=fix)
+            if (await self.commands.run(argv := ("test", "-w", target))).status:
+                fix = "set `sudo = true` if sudo is allowed there"
+                return api.Reason(f"'{shlex.join(argv)}' failed: this user has no write permission", fix=fix)
         except api.Refused as problem:
             return str(problem)
         return ""
@@ -77,40 +116,37 @@ class TextFile(api.Immutable):
 
         Raises Refused (nothing changed) or Unclear.
         """
-        target = await self._resolve_path()
-        new, backup = _make_sibling_paths(target)
+        target, folder = await api.run_together(self._resolve_path(), self._create_folder())
+        copies = _name_copies(target, folder)
         try:
-            await self._change_sibling("cp", "-p", "--", target, new)
-            await self._change_sibling("cp", "-p", "--", target, backup)
-            await self._write(new, before, after)
-            ownership = await self._choose_ownership_command()
-            if await self._read_output(*ownership, new) != await self._read_output(*ownership, target):
-                fix = "set `sudo = true`"
-                raise api.Refused(f"the new {target} on {self.host} would have a different owner or mode: {fix}")
-            if await TextFile(self.host, self.shell, new, self.sudo, masks_keys=self.masks_keys).read() != after:
-                raise api.Refused(f"{new} on {self.host} differs from what was written: check for a full disk")
-            if validate and (reason := await validate(new)):
+            await api.run_together(
+                self._change_copy(*_make_copy_argv(target, copies.backup)), self._write(copies.new, before, after)
+            )
+            if await replace(self, path=copies.new).read() != after:
+                raise api.Refused(f"{copies.new} on {self.host} differs from what was written: check for a full disk")
+            if validate and (reason := await validate(copies)):
                 raise api.Refused(reason)
             if (current := await self.read()) != before:
                 detail = "make a new plan" if self.has_secrets else _format_diff(before, current)
                 raise api.Refused(f"{target} on {self.host} was changed in the meantime: {detail}")
         except api.Refused:
-            await self._remove(new)
+            with suppress(api.Refused):  # the error that led here is more useful
+                await self._change_copy(*_make_removal_argv(copies))
             raise
-        await self._rename(new, target)
+        await self._overwrite(target, copies, "replace")
 
     async def restore(self) -> None:
         """Restore the text from before the last `replace`. Raises Unclear with the path of the backup."""
-        target = await self._resolve_path()
-        new, backup = _make_sibling_paths(target)
+        target, folder = await api.run_together(self._resolve_path(), self._create_folder())
+        copies = _name_copies(target, folder)
         try:
-            await self._change_sibling("cp", "-p", "--", backup, new)
-            await self._rename(new, target)
+            await self._change_copy(*_make_copy_argv(copies.backup, copies.new))
+            await self._overwrite(target, copies, "restore")
         except (api.Refused, api.Unclear) as problem:
-            raise api.Unclear(f"cannot restore {target} on {self.host} from {backup}: {problem}") from None
+            raise api.Unclear(f"cannot restore {target} on {self.host} from {copies.backup}: {problem}") from None
 
     async def list_sudo_commands(
-        self, *, restores: bool = False, make_check_argv: Callable[[str], Sequence[str]] | None = None
+        self, *, restores: bool = False, list_checks: Callable[[Copies], Sequence[Sequence[str]]] | None = None
     ) -> list[SudoCommand]:
         """Every command that reads, replaces, restores and checks the file; none without sudo."""
         if not self.sudo:
@@ -119,22 +155,58 @@ class TextFile(api.Immutable):
         with suppress(ReadError):
             result = await self.commands.run(("readlink", "-f", "--", self.path))
             target = result.stdout.rstrip("\n") or target
-        new, backup = _make_sibling_paths(target)
+        copies = _name_copies(target, ROOT_FOLDER)
         commands = [
             ("readlink", "-f", "--", self.path),
             *_list_read_commands(self.path),
-            *await self._list_write_commands(target),
-            ("rm", "-f", "--", new),
-            *([("cp", "-p", "--", backup, new)] if restores else []),
-            *(map(make_check_argv, (self.path, new)) if make_check_argv else []),
+            *_list_write_commands(target, copies),
+            *([_make_copy_argv(copies.backup, copies.new)] if restores else []),
+            *(list_checks(copies) if list_checks else []),
         ]
         note = ROOT_ACCESS_NOTE.format(path=self.path)
         return [SudoCommand(command, note=note, checks_paths=False) for command in commands]
 
+    @property
+    def _sudo_prefix(self) -> str:
+        return "sudo -n" if self.sudo else ""
+
+    async def _read_bytes(self) -> str:
+        argv = ("sh", "-c", ENCODE_SCRIPT, "sh", self._sudo_prefix, self.path)
+        with override_output_limit(2 * api.CONFIG_LIMIT_BYTES):
+            encoded = await self.commands.read(argv, calls_sudo=self.sudo)
+        with reject_malformed(f"unexpected output of base64 on {self.host}"):
+            return base64.b64decode(encoded).decode(errors="surrogateescape")
+
+    async def _is_read_only(self) -> bool:
+        result = await self.commands.run(("findmnt", "--noheadings", "--output", "OPTIONS", "--target", self.path))
+        return "".join(result.stdout.split()[-1:]).split(",")[0] == "ro"
+
+    async def _create_folder(self) -> str:
+        """Return the folder for the copies, which no other user can open. Raises Refused."""
+        if not self.sudo:
+            return await self._change_copy("sh", "-c", OWN_FOLDER_SCRIPT)
+        await self._change_copy(*MAKE_ROOT_FOLDER_ARGV)
+        return ROOT_FOLDER
+
+    async def _overwrite(self, target: str, copies: Copies, mode: str) -> None:
+        """The script ends on the host even if the connection is lost. Raises Refused or Unclear."""
+        paths = (self.path, target, copies.new, copies.filler, copies.backup)
+        argv = ("sh", "-c", OVERWRITE_SCRIPT, "sh", self._sudo_prefix, *paths, mode)
+        command = api.HostCommand(argv=argv, timeout_s=OVERWRITE_TIMEOUT_S, calls_sudo=self.sudo)
+        unconfirmed = f"cannot confirm that {target} on {self.host} was written; its old text is in {copies.backup}"
+        try:
+            result = await api.send_change(self.shell, command)
+        except api.ShellError as problem:
+            raise api.Unclear(f"{unconfirmed}: {problem}") from None
+        if result.status == UNCHANGED_STATUS:
+            raise api.Refused(f"cannot write {target} on {self.host}: {describe_failure(result)}")
+        if result.status:
+            raise api.Unclear(f"{unconfirmed}: {describe_failure(result)}")
+
     async def _write(self, new: str, before: str, after: str) -> None:
         """If a key is masked, only the changed part is sent, and the host copies the rest. Raises Refused."""
         if KEY_MASK not in before:
-            await self._change_sibling(*_make_write_argv(new), stdin=after)
+            await self._change_copy(*_make_write_argv(new), stdin=after)
             return
         head = _find_common_start(before, after)
         tail = _find_common_start(before.removeprefix(head)[::-1], after.removeprefix(head)[::-1])[::-1]
@@ -143,7 +215,7 @@ class TextFile(api.Immutable):
             fix = "move the key into a file of its own"
             raise api.Refused(f"cannot edit {self.path} on {self.host}: the changed part has a private key; {fix}")
         sizes = (str(len(text.encode())) for text in (head, tail))
-        prefix = "sudo -n" if self.sudo else ""
+        prefix = self._sudo_prefix
         argv = ("sh", "-c", REPLACE_PART_SCRIPT, "sh", prefix, self.path, *sizes, added, *_make_write_argv(new))
         command = api.HostCommand(argv=argv, timeout_s=COMMAND_TIMEOUT_S, calls_sudo=self.sudo)
         try:
@@ -152,40 +224,16 @@ class TextFile(api.Immutable):
             raise api.Refused(str(problem)) from None
 
     async def _find_sudo_problem(self, target: str) -> str:
-        denied = await sudo.find_denied_command(self.commands, await self._list_write_commands(target))
+        denied = await sudo.find_denied_command(
+            self.commands, _list_write_commands(target, _name_copies(target, ROOT_FOLDER))
+        )
         if not denied:
             return ""
         rule = await sudo.make_sudoers_line(self.commands, denied[0]) or sudo.format_sudoers_rule(denied[0])
         return api.Reason(f"sudo requires a password for '{shlex.join(denied[0])}'", fix=f"add `{rule}` to sudoers")
 
-    async def _list_write_commands(self, target: str) -> list[tuple[str, ...]]:
-        """The commands that `replace` cannot do without."""
-        new, backup = _make_sibling_paths(target)
-        ownership = await self._choose_ownership_command()
-        return [
-            *(("cp", "-p", "--", target, copy) for copy in (new, backup)),
-            _make_write_argv(new),
-            ("mv", "-f", "-T", "--", new, target),
-            *((*ownership, path) for path in (new, target)),
-            *_list_read_commands(new),
-        ]
-
-    async def _choose_ownership_command(self) -> tuple[str, ...]:
-        return ("stat", "-c", "%u %g %a" if await self.commands.can_pass_spaces() else "%u:%g:%a", "--")
-
     async def _resolve_path(self) -> str:
         return (await self._read_output("readlink", "-f", "--", self.path)).rstrip("\n")
-
-    async def _rename(self, new: str, target: str) -> None:
-        unconfirmed = f"cannot confirm that {new} was renamed to {target} on {self.host}: "
-        result = await self.commands.send_change(("mv", "-f", "-T", "--", new, target), error_prefix=unconfirmed)
-        if result.status:
-            await self._remove(new)
-            raise api.Refused(f"cannot rename {new} to {target} on {self.host}: {describe_failure(result)}")
-
-    async def _remove(self, path: str) -> None:
-        with suppress(api.Refused):  # the error that led here is more useful
-            await self._change_sibling("rm", "-f", "--", path)
 
     async def _read_output(self, *argv: str) -> str:
         """Raises Refused."""
@@ -201,10 +249,10 @@ class TextFile(api.Immutable):
             commands = commands.with_watched_file(self.path)
         return await commands.run(argv, privileged=True)
 
-    async def _change_sibling(self, *argv: str, stdin: str = "") -> None:
-        """Raises Refused also without an answer, because the file itself stays as it is."""
+    async def _change_copy(self, *argv: str, stdin: str = "") -> str:
+        """Return the output. Raises Refused also without an answer, because the file itself stays as it is."""
         try:
-            self.commands.get_output(await self.commands.send_change(argv, stdin=stdin))
+            return self.commands.get_output(await self.commands.send_change(argv, stdin=stdin))
         except api.Unclear as problem:
             raise api.Refused(str(problem)) from None
 
@@ -214,7 +262,7 @@ def _list_read_commands(path: str) -> list[tuple[str, ...]]:
 
 
 def _make_write_argv(path: str) -> tuple[str, ...]:
-    """The command that writes its input to an existing file and flushes it to disk."""
+    """The command that writes its input to a file and flushes it to disk."""
     return ("dd", f"of={path}", "conv=fsync", "status=none")
 
 
@@ -223,10 +271,34 @@ def _find_common_start(first: str, second: str) -> str:
     return "".join(character for character, _ in equal_pairs)
 
 
-def _make_sibling_paths(target: str) -> list[str]:
-    """The new file and the backup, hidden in the same directory: not matched by `include *`, and atomic to rename."""
-    path = PurePosixPath(target)
-    return [str(path.with_name(f".{path.name}.watchkeeper-{suffix}")) for suffix in ("new", "before")]
+def _make_copy_argv(source: str, copy: str) -> tuple[str, ...]:
+    return ("dd", f"if={source}", f"of={copy}", "iflag=nofollow", "conv=fsync", "status=none")
+
+
+def _make_removal_argv(copies: Copies) -> tuple[str, ...]:
+    return ("rm", "-f", "--", copies.new, copies.filler)
+
+
+def _list_write_commands(target: str, copies: Copies) -> list[tuple[str, ...]]:
+    """The commands that `replace` runs with sudo, with those of overwrite_file.sh."""
+    append = ("oflag=append,nofollow", "conv=notrunc,nocreat", "status=none")
+    overwrite = ("bs=16M", "iflag=fullblock", "oflag=nofollow", "conv=notrunc,nocreat,fsync", "status=none")
+    return [
+        _make_copy_argv(target, copies.backup),
+        MAKE_ROOT_FOLDER_ARGV,
+        *map(_make_write_argv, (copies.new, copies.filler)),
+        *_list_read_commands(copies.new),
+        *(("dd", f"if={copies.filler}", f"of={path}", *append) for path in (target, copies.new)),
+        ("dd", f"if={copies.new}", f"of={target}", *overwrite),
+        *(("truncate", f"--reference={path}", "--", target) for path in (copies.backup, copies.filler)),
+        _make_removal_argv(copies),
+    ]
+
+
+def _name_copies(target: str, folder: str) -> Copies:
+    """A checksum of the path tells files of the same name apart."""
+    start = f"{folder}/{PurePosixPath(target).name}.{zlib.crc32(target.encode()):08x}.watchkeeper-"
+    return Copies(new=f"{start}new", filler=f"{start}filler", backup=f"{start}before")
 
 
 def _format_diff(before: str, current: str) -> str:

@@ -396,4 +396,5 @@ def test_an_unpublished_backend_serves_only_its_own_frontend(frontend: str, stat
 async def test_a_local_configuration_with_latin_1_is_read_as_haproxy_reads_it(tmp_path: Path) -> None:
     path = tmp_path / "haproxy.cfg"
     path.write_text("backend app\n  description Zürich\n  server app1 127.0.0.1:81\n", "latin-1")
-    assert list(await read_config(str(path), RuntimeApi(f"unix://{tmp_path}/admin.sock", None, 1.0), 1.0)) == ["app"]
+    [file] = await read_config([str(path)], RuntimeApi(f"unix://{tmp_path}/admin.sock", None, 1.0), 1.0)
+    assert list(parse_config(file.text)) == ["app"]

@@ -9,7 +9,8 @@ from console.api import Backend
 from console.ports.protocols import Completed
 from plugins._shared.host.textfile import TextFile
 from plugins.haproxy import HAProxy
-from plugins.haproxy.config_file import ConfigurationFile, extract_error
+from plugins.haproxy.checker import extract_error
+from plugins.haproxy.config_file import ConfigurationFile
 from tests.contract.fake_vendors.host import ReplayHost, said
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)

@@ -8,7 +8,7 @@ import pytest
 from console.api import Completed, Refused
 from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
-from plugins.haproxy.config_file import DEFAULT_CHECKER
+from plugins.haproxy.checker import DEFAULT_CHECKER
 from plugins.haproxy.configuration_check import verify_configuration
 from tests.live.haproxy import run_haproxy
 

@@ -250,7 +250,7 @@ async def test_the_files_of_a_directory_are_read_in_order() -> None:
             return list(texts)
 
     found = await ConfigReader.read("/etc/haproxy/", Folder("", "", "127.0.0.1"))
-    assert found.settings == {"socket": "unix:///run/lb.sock", "backends": ("shop",)}
+    assert found.settings == {"socket": "unix:///run/lb.sock", "config": "/etc/haproxy", "backends": ("shop",)}
 
 
 @pytest.mark.thorough

@@ -2,9 +2,13 @@
 
 import pytest
 
+from console.base.values.text import sanitize
 from console.cluster.snapshot import WrittenLine
 from console.ports.protocols import LineChange, Refused
-from plugins.haproxy.server_lines import apply_changes, parse_server_lines
+from plugins.haproxy import server_lines
+from plugins.haproxy.sections import SourceFile
+from plugins.haproxy.server_lines import BackendServerLines, unescape_line
+from plugins.haproxy.tokenizer import ProcessFacts
 
 CONFIG = """\
 # server ghost 10.9.9.9:80
@@ -25,6 +29,14 @@ backend web
 """
 
 
+def parse_server_lines(text: str, **environment: str | None) -> dict[str, BackendServerLines]:
+    return server_lines.parse_server_lines([SourceFile("haproxy.cfg", text)], ProcessFacts("2.8.3", environment))
+
+
+def apply_changes(text: str, changes: list[LineChange]) -> str:
+    return server_lines.apply_changes([SourceFile("haproxy.cfg", text)], changes)[0].text
+
+
 def line(text: str, server: str = "app1", backend: str = "app") -> WrittenLine:
     [found] = [one for one in parse_server_lines(text)[backend].servers if one.server == server]
     return found
@@ -41,7 +53,7 @@ def test_only_server_lines_of_a_backend_are_read_and_as_they_are_written() -> No
         "web": ["server 'app1' 10.0.0.1:81"],
     }
     assert [one.server for one in found["web"].servers] == ["app1"], "as HAProxy calls it"
-    assert {lines.read_only_reason for lines in found.values()} == {""}
+    assert {lines.uneditable for lines in found.values()} == {()}
 
 
 def test_what_a_line_would_read_in_another_state_stands_before_its_comment() -> None:
@@ -118,19 +130,87 @@ def test_what_is_not_a_line_for_that_server_is_not_written(line: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("section", "why"),
+    ("section", "why", "is_disabled"),
     [
-        ("server-template app 3 10.0.0.1:80\n", "server-template"),
-        ("server a 10.0.0.1:80\nserver a 10.0.0.2:80\n", "server a is defined twice"),
-        (".if defined(X)\nserver a 10.0.0.1:80\n.endif\n", "`.if`"),
-        (f"server a 10.0.0.1:80 ca-file /{'x' * 200}\n", "too long or contains a tab"),
-        ("server a 10.0.0.1:80\tcheck\n", "too long or contains a tab"),
+        ("server-template a 1 10.0.0.1:80\n", "server-template", False),
+        ("server-template a 1 10.0.0.1:80 disabled\n", "server-template", True),
+        (".if feature(X)\nserver a1 10.0.0.1:80 disabled\n.else\nserver a1 10.0.0.2:80\n.endif\n", "twice", None),
+        (".if feature(X)\ndefault-server disabled\n.endif\nserver a1 10.0.0.1:80\n", "`.if feature(X)`", None),
+        ('server a1 10.0.0.1:80 "${OPTIONS[*]}"\n', "${OPTIONS[*]}", None),
+        ("server a1 10.0.0.1:80 # password=hunter2\n", "has a password", False),
     ],
 )
-def test_what_cannot_be_written_line_by_line_is_refused_beforehand(section: str, why: str) -> None:
-    found = parse_server_lines(f"backend app\n{section}")["app"]
-    assert why in found.read_only_reason
-    assert found.servers == ()
+def test_a_line_that_is_not_understood_has_a_cause_and_leaves_the_others_alone(
+    section: str, why: str, is_disabled: bool | None
+) -> None:
+    found = parse_server_lines(f"backend app\nserver b 10.0.0.9:80\n{section}")["app"]
+    [uneditable] = found.uneditable
+    assert (uneditable.server, uneditable.is_disabled) == ("a1", is_disabled)
+    assert why in uneditable.reason
+    assert [one.server for one in found.servers] == ["b"]
+
+
+@pytest.mark.parametrize(
+    "written",
+    [
+        "server\tapp1 10.0.0.1:80\tcheck\t# rack a",
+        f"server app1 10.0.0.1:80 ca-file /{'x' * 400}",
+        "server app1 10.0.0.1:80 cookie disabled # caf\udce9 \x0c ␉ ⟦41⟧",
+        "server app1 10.0.0.1:80 disabled enabled",
+    ],
+    ids=["tabs", "long", "strange characters", "both words"],
+)
+def test_a_line_passes_through_a_snapshot_and_returns_to_the_byte(written: str) -> None:
+    text = f"backend app\n\t{written}  \n"
+    before = sanitize(line(text))
+    assert (unescape_line(before.line), before.is_disabled) == (written, False)
+    closed = apply_changes(text, [change(before.line, before.maint)])
+    after = sanitize(line(closed))
+    assert after.is_disabled_by_console
+    assert apply_changes(closed, [change(after.line, after.ready)]) == text
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        "backend app\ndefault-server disabled",
+        "defaults\ndefault-server disabled\nbackend app",
+        "defaults closed\ndefault-server disabled\ndefaults\nbackend app from closed",
+    ],
+)
+def test_an_inherited_disabled_is_one_by_hand_that_only_enabled_ends(head: str) -> None:
+    found = line(f"{head}\nserver app1 10.0.0.1:80\n")
+    assert (found.is_disabled, found.is_disabled_by_hand) == (True, True)
+    assert found.ready == "server app1 10.0.0.1:80 enabled"
+
+
+@pytest.mark.parametrize(
+    ("condition", "applies"),
+    [
+        ("defined(STAGE)", True),
+        ("defined(UNSET)", False),
+        ('streq("$STAGE",test) && !version_before(2.6)', True),
+        ('strneq("${STAGE}",test) || version_atleast(3.0)', False),
+        ("feature(QUIC) || (1 && defined(STAGE))", True),
+        ("feature(QUIC) && 0", False),
+    ],
+)
+def test_a_condition_is_decided_by_the_version_and_the_variables_of_the_process(condition: str, applies: bool) -> None:
+    text = f"backend app\n.if {condition}\ndefault-server disabled\n.endif\nserver app1 10.0.0.1:80\n"
+    [found] = parse_server_lines(text, STAGE="test", UNSET=None)["app"].servers
+    assert found.is_disabled is applies
+
+
+def test_a_new_line_stands_outside_of_a_condition() -> None:
+    text = "backend app\n server a 10.0.0.1:80\n.if defined(X)\n server b 10.0.0.2:80\n.endif\n"
+    after = apply_changes(text, [change(None, "server app1 10.0.0.3:80")])
+    assert after == text.replace(".if", " server app1 10.0.0.3:80\n.if")
+
+
+def test_only_the_file_with_the_line_changes() -> None:
+    files = [SourceFile("haproxy.cfg", "defaults\n"), SourceFile("conf.d/a.cfg", "backend app\nserver app1 a:80\n")]
+    after = server_lines.apply_changes(files, [change("server app1 a:80", None)])
+    assert after == [files[0], SourceFile("conf.d/a.cfg", "backend app\n")]
 
 
 def test_a_backend_that_is_not_there_is_told() -> None:

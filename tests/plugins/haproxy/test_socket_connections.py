@@ -1,7 +1,7 @@
 """Connections to HAProxy's socket through SSH and TCP, and the errors when they fail."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -11,10 +11,10 @@ from console.cluster.snapshot import Admin, Health
 from console.ports.plugins import Context
 from console.ports.protocols import BalancerPort, EndsSessions, Refused, SetsAdmin, Unclear
 from plugins.haproxy import HAProxy
+from plugins.haproxy.checker import CHECK_TIMEOUT_S
 from plugins.haproxy.config import read_config
-from plugins.haproxy.config_file import CHECK_TIMEOUT_S
-from plugins.haproxy.proxies import ProxyConfig
 from plugins.haproxy.runtime import RuntimeApi
+from plugins.haproxy.sections import SourceFile
 from tests.plugins.support.ssh_server import Network
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
@@ -119,9 +119,9 @@ async def test_the_first_read_of_the_configuration_has_time_for_a_slow_login(
 ) -> None:
     deadlines_s = []
 
-    async def record_deadline(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapping[str, ProxyConfig]:
+    async def record_deadline(paths: list[str], runtime: RuntimeApi, deadline_s: float) -> list[SourceFile]:
         deadlines_s.append(deadline_s)
-        return await read_config(path, runtime, deadline_s)
+        return await read_config(paths, runtime, deadline_s)
 
     monkeypatch.setattr("plugins.haproxy.read_config", record_deadline)
     path, config = network.folder / "admin", network.folder / "haproxy.cfg"

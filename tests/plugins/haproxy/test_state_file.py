@@ -122,13 +122,12 @@ async def test_a_file_that_cannot_be_written_prevents_no_change(balancer: Balanc
     assert (entry.admin, entry.differs_from_saved) == (Admin.DRAIN, True)
 
 
-async def test_a_missing_file_is_unknown(balancer: Balancer) -> None:
+async def test_the_two_lines_of_a_template_suffice_without_the_folder(balancer: Balancer) -> None:
     balancer.state_file.unlink()
-    with pytest.raises(Unclear, match=r"may revert this change: .*No such file"):
-        await balancer.set_admin("app1", Admin.DRAIN)
-    entry = await balancer.read("app1")
-    assert (entry.admin, entry.saved.admin, entry.saves_state) == (Admin.DRAIN, None, False)
-    assert "No such file" in entry.saved.problem
+    balancer.state_file.parent.rmdir()
+    await balancer.set_admin("app1", Admin.DRAIN)
+    await balancer.restart()
+    assert (await balancer.read("app1")).admin is Admin.DRAIN
 
 
 def test_each_backend_has_the_file_that_haproxy_loads() -> None:

@@ -22,7 +22,7 @@ from plugins._shared.host.textfile import TextFile
 from plugins._shared.http.api import ApiClient, ApiSettings
 from plugins._shared.http.settings import RequestError
 from plugins.command import CommandService
-from plugins.haproxy.config import read_config
+from plugins.haproxy.config import parse_config, read_config
 from plugins.haproxy.runtime import NoAnswerError, RuntimeApi
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import installed, nginx_process, nodes_at
@@ -97,10 +97,11 @@ async def test_init_reads_a_file_up_to_the_limit(shell: Shell, largest_file: Pat
 async def test_haproxy_cfg_is_read_up_to_the_limit(host: str, shells: Shells, largest_file: Path) -> None:
     scheme = "unix://" if host == "local" else "ssh://lb1"
     runtime = RuntimeApi(f"{scheme}{largest_file}.sock", shells, 60)
-    assert list(await read_config(str(largest_file), runtime, 60)) == ["app"]
+    [file] = await read_config([str(largest_file)], runtime, 60)
+    assert list(parse_config(file.text)) == ["app"]
     add_comments(largest_file, 1)
     with pytest.raises(Refused, match="larger than 4096 KiB"):
-        await read_config(str(largest_file), runtime, 60)
+        await read_config([str(largest_file)], runtime, 60)
 
 
 def measure_dump(program: tuple[str, ...]) -> int:

@@ -52,7 +52,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     summary = "no connection is closed at once" if view.facts.reload_limit else "no connection is closed"
     plan = Plan(
         title=f"Reload {target}",
-        checks=(*_check_reload(snapshot, target), *_check_resets(view), *_check_state_file(view)),
+        checks=(
+            *_check_reload(snapshot, target),
+            *_check_resets(view),
+            *_check_state_file(view),
+            *_check_overrides(view),
+        ),
         steps=(step, *handover.make_pool_restore_steps(restore)),
         reassurance=summary,
     )
@@ -256,6 +261,33 @@ def _check_state_file(view: BalancerView) -> Iterator[Check]:
         fix=f"run `ready` for {servers} first" if is_own else "save the running states in it first",
         is_warning_only=all(entry.backend in kept for entry in outdated),
     )
+
+
+def _check_overrides(view: BalancerView) -> Iterator[Check]:
+    """An edit that a state file overrules is not loaded, although the reload succeeds."""
+    disabled = _find_disabled_lines(view)
+    weights = {(entry.backend, entry.server): entry.written_weight for entry in view.servers}
+    overruled: dict[str, list[str]] = {}
+    for pool in view.pools:
+        for override in (override for override in pool.overrides if override.is_read):
+            key = pool.name, override.server
+            applies_by_setting = {
+                f"port {override.port}": override.port is not None,
+                f"weight {override.weight}": override.weight is not None and override.weight == weights.get(key),
+                "`disabled`": Admin.MAINT in override.states and key in disabled,
+            }
+            for setting in (setting for setting, applies in applies_by_setting.items() if applies):
+                overruled.setdefault(override.path, []).append(f"{setting} of {override.server}")
+    for path, settings in overruled.items():
+        yield Check(
+            name=f"settings that a state file overrules on {view.balancer}",
+            ok=False,
+            actual=f"{join_names(settings)}, by {path}",
+            expected="none",
+            fix="set them at run time first, and save the states again",
+            is_warning_only=True,
+            is_harm=True,
+        )
 
 
 def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:

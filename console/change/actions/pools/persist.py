@@ -37,6 +37,7 @@ from console.cluster.snapshot import Admin, AppServer, Backend, PoolMember, Snap
 WRITE_TIMEOUT_S = 30.0
 """The time limit for checking the new configuration and reading it again."""
 ACCESS_FIX = "grant what `watchkeeper config roles` prints, or set `persist = false` in [safety]"
+SAVE_FIX = "save the running states in that file afterwards, or use the state file of `watchkeeper config roles`"
 
 
 Parameters = Mapping[str, ParameterValue]
@@ -51,6 +52,13 @@ class Obstacle(Immutable):
     reason: str
     fix: str = ACCESS_FIX
 
+    @classmethod
+    def from_reason(cls, balancer: str, reason: str) -> Obstacle:
+        """Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix."""
+        cause = classify(reason)
+        has_own_fix = cause.code is ReasonCode.CONFIGURATION and cause.fix
+        return cls(balancer, reason, cause.fix if has_own_fix else ACCESS_FIX)
+
 
 def keeps_state(snapshot: Snapshot, entry: PoolMember, admin: Admin) -> bool:
     """Whether a reload leaves it in that state, or disabled after a drain, without a change of its line."""
@@ -59,8 +67,9 @@ def keeps_state(snapshot: Snapshot, entry: PoolMember, admin: Admin) -> bool:
         return admin is not Admin.DRAIN or not backend.forgets_drain
     if entry.dynamic:  # it was added for a time only
         return True
-    if (line := backend.line_written(entry.server)) and line.is_disabled:
-        return admin is not Admin.READY
+    line = backend.line_written(entry.server) or backend.find_uneditable_line(entry.server)
+    if line and line.is_disabled:
+        return admin is not Admin.READY and not _find_override(backend, entry.balancer, entry.server, Admin.MAINT)
     if entry.saved:
         return entry.saved.predict_save(admin).admin is admin
     return admin is Admin.READY
@@ -77,8 +86,11 @@ def persist_withdrawal(plan: Plan, snapshot: Snapshot, server: AppServer, admin:
         backend = _find_backend(snapshot, location)
         if backend.lasts:
             obstacles.append(Obstacle(location.balancer, "it stores no drain", "leave out `--sticky keep`"))
-        elif not backend.refuses_lines and not backend.line_written(location.server):
-            obstacles.append(Obstacle(location.balancer, f"its configuration has no line for {location.server}"))
+        elif overruled := _find_override(backend, location.balancer, location.server, Admin.MAINT):
+            obstacles.append(overruled)
+        elif not _explain_unwritable(backend, location.server) and not backend.line_written(location.server):
+            problem = f"its configuration has no line for {location.server}"
+            obstacles.append(Obstacle(location.balancer, problem, "add that line"))
     if edits:
         step = make_write_step(f"disable {_name_server(snapshot, edits)} in the configuration", edits)
         harm = f"A reload can put {server.name} back into service: correct that, and run `maint {server.name}`"
@@ -103,10 +115,8 @@ def persist_return(plan: Plan, snapshot: Snapshot, server: AppServer, parameters
         if entry in by_hand and not is_forced:
             fix = f"remove `disabled` there, or run `ready {name} --persist {FORCE}`"
             obstacles.append(Obstacle(entry.balancer, f"its configuration disables {name}", fix))
-        elif entry.saved and entry not in disabled and not keeps_state(snapshot, entry, Admin.READY):
-            obstacles.append(Obstacle(entry.balancer, entry.saved.explain_refusal(Admin.READY)))
-        elif failure := _find_read_failure(_find_backend(snapshot, entry)):
-            obstacles.append(Obstacle(entry.balancer, failure))
+        elif obstacle := _find_return_obstacle(snapshot, entry):
+            obstacles.append(obstacle)
     if edits:
         step = make_write_step(f"enable {_name_server(snapshot, edits)} in the configuration", edits)
         # A line that cannot be written, perhaps only on the standby, must not keep the server from its clients.
@@ -122,12 +132,25 @@ def persist_return(plan: Plan, snapshot: Snapshot, server: AppServer, parameters
 
 
 def persist_lines(
-    plan: Plan, snapshot: Snapshot, locations: Iterable[BackendServer], parameters: Parameters, edit: ServerLineEditor
+    plan: Plan,
+    snapshot: Snapshot,
+    locations: Iterable[BackendServer],
+    parameters: Parameters,
+    edit: ServerLineEditor,
+    weights: Mapping[BackendServer, int] | None = None,
 ) -> Plan:
     """The plan after which a reload keeps a weight, an added server or a removal. No state file has these."""
     if not must_last(snapshot, parameters):
         return plan
     edits, obstacles = _plan_edits(snapshot, locations, edit)
+    for location, weight in (weights or {}).items():
+        override = _find_backend(snapshot, location).find_override(location.server)
+        if override and override.weight == weight:
+            problem = f"its state file {override.path} has another weight for {location.server}"
+            obstacles.append(Obstacle(location.balancer, problem, SAVE_FIX))
+    for added in (each.location for each in edits if each.before is None):
+        overruled = _find_override(_find_backend(snapshot, added), added.balancer, added.server, Admin.READY)
+        obstacles += [overruled] if overruled else []
     if edits:
         step = make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits)
         plan = replace(plan, steps=(*plan.steps, step))
@@ -184,11 +207,41 @@ def _plan_edits(
         change = LineEdit(location, line.line if line else None, edit(line, location))
         if backend.lasts or (line and change.before == change.after):
             continue
-        if backend.refuses_lines:
-            obstacles.append(Obstacle(location.balancer, backend.refuses_lines))
+        if reason := _explain_unwritable(backend, location.server):
+            obstacles.append(Obstacle.from_reason(location.balancer, reason))
         elif change.before != change.after:
             edits.append(change)
     return edits, obstacles
+
+
+def _explain_unwritable(backend: Backend, server: str) -> str:
+    uneditable = backend.find_uneditable_line(server)
+    return uneditable.reason if uneditable else backend.refuses_lines
+
+
+def _find_return_obstacle(snapshot: Snapshot, entry: PoolMember) -> Obstacle | None:
+    """What can take a server out at the next start, besides a line that the plan can read."""
+    backend = _find_backend(snapshot, entry)
+    if overruled := _find_override(backend, entry.balancer, entry.server, Admin.READY):
+        return overruled
+    if entry.saved and not entry.dynamic and entry.saved.predict_save(Admin.READY).admin is not Admin.READY:
+        return Obstacle(entry.balancer, entry.saved.explain_refusal(Admin.READY))
+    uneditable = backend.find_uneditable_line(entry.server)
+    if uneditable and uneditable.is_disabled is not False and not entry.dynamic:
+        return Obstacle.from_reason(entry.balancer, uneditable.reason)
+    failure = "" if backend.uneditable else _find_read_failure(backend)
+    return Obstacle.from_reason(entry.balancer, failure) if failure else None
+
+
+def _find_override(backend: Backend, balancer: str, server: str, admin: Admin) -> Obstacle | None:
+    """The state file of the site, if it overrules that state in the line of a server."""
+    override = backend.find_override(server)
+    if override is None or admin not in override.states:
+        return None
+    if not override.is_read:
+        return Obstacle(balancer, f"its state file {override.path} cannot be read", "let this user read that file")
+    problem = f"its state file {override.path} has another state for {server}"
+    return Obstacle(balancer, problem, SAVE_FIX)
 
 
 def _report_obstacles(plan: Plan, obstacles: Sequence[Obstacle], effect: str) -> Plan:

@@ -74,7 +74,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
     configured = {to_backend_server(entry): entry.written_weight for entry in server.entries if not entry.dynamic}
     differing = (location for location, weight in configured.items() if weight != weights[location])
-    return persist.persist_lines(plan, snapshot, (*differing, *deleted), parameters, edit_line)
+    return persist.persist_lines(plan, snapshot, (*differing, *deleted), parameters, edit_line, weights)
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

@@ -1,0 +1,37 @@
+"""Recognizes the comments with which configuration management marks the files and blocks that it writes.
+
+Such a tool restores a file that differs from its template, and then reloads the program. So an edit would not last,
+and would itself cause the reload that ends the change.
+"""
+
+import re
+from itertools import islice, takewhile
+
+TOOL_SYNTAX = r"\b(ansible|puppet|chef|cinc|salt)(?:stack)?\b"
+HEADER_PATTERN = re.compile(
+    rf"(?:managed|generated|maintained|controlled|created|deployed|written|overwritten|distributed)\b"
+    rf".{{0,60}}?\b(?:by|via|with|from|through|using)\W+(?:the\W+)?{TOOL_SYNTAX}"
+    rf"|{TOOL_SYNTAX}[ _-](?:managed|generated|controlled)\b(?! block)",
+    re.IGNORECASE,
+)
+NEGATION_PATTERN = re.compile(r"\b(not|no longer|formerly|previously) (managed|generated|maintained)", re.IGNORECASE)
+BLOCK_PATTERN = re.compile(r"\s*#.*\b(BEGIN|END) ANSIBLE MANAGED|\s*#-- (start|end) managed zone", re.IGNORECASE)
+MAX_HEADER_LINES = 60
+
+
+def find_managing_tool(text: str, first_line: int = 1, last_line: int = 0) -> str | None:
+    """The name of the tool that writes this whole file, or a block that has some of these lines."""
+    lines = text.split("\n")
+    comments = takewhile(lambda line: line.lstrip()[:1] in ("", "#"), islice(lines, MAX_HEADER_LINES))
+    header = " ".join(line.strip("# \t\r") for line in comments)
+    if (match := HEADER_PATTERN.search(header)) and not NEGATION_PATTERN.search(header):
+        return (match[1] or match[2]).capitalize()
+    tool = None
+    for number, line in enumerate(lines[:last_line], 1):
+        if marker := BLOCK_PATTERN.match(line):
+            opens = (marker[1] or marker[2]).lower() != "end"
+            name = "Ansible" if marker[1] else "Salt"
+            tool = name if opens else None
+        elif tool and number >= first_line:
+            return tool
+    return None

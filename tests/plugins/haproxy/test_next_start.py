@@ -1,0 +1,176 @@
+"""With a real HAProxy: a plan is safe only if all that the next start reads keeps its change."""
+
+import os
+from collections.abc import AsyncIterator
+from contextlib import ExitStack, asynccontextmanager
+from pathlib import Path
+
+import pytest
+
+from console.base.values.outcome import Outcome
+from console.change.operations.pools.persist_option import LASTING_CHECK_NAME
+from console.change.values.plan import Check, Plan
+from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.session import Session
+from tests.change.engine.runs import finished, start_as_person
+from tests.change.memory_session import open_cluster_file
+from tests.live.haproxy import make_haproxy_command, send_command
+from tests.live.sites.processes import free_ports, run_process, short_folder, until
+from tests.plugins.support.sudo_rules import needs_root
+from tests.plugins.support.unix_socket import is_listening
+
+pytestmark = pytest.mark.live
+
+HEAD = """\
+global
+    maxconn 100
+    stats socket {folder}/admin level admin
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 5s
+    timeout server 5s
+    default-server check inter 200ms rise 1 fall 50
+frontend applications
+    bind {0},{1},{2},{3}
+    http-request return status 200
+"""
+SERVERS = "backend app\n    server app1 {0}\n    server app2 {1}\n    server app3 {2}\n"
+CLUSTER_FILE = """
+name = "shop"
+[replica_set]
+plugin = "memory"
+world = "{world}"
+[health]
+plugin = "http"
+path = "/"
+[[balancers]]
+name = "lb1"
+plugin = "haproxy"
+socket = "unix://{folder}/admin"
+config = "{folder}/haproxy.cfg"
+deadline_s = 20
+"""
+NODE = '[[nodes]]\nname = "{}"\naddress = "{}"\nroles = ["{}"]\n'
+
+
+class Site:
+    """One HAProxy, which also answers for four servers. Their addresses are {0} to {3} in its file."""
+
+    def __init__(self, folder: Path, running: ExitStack) -> None:
+        self.folder = folder
+        self.config = folder / "haproxy.cfg"
+        self.ports = free_ports(4)
+        self.command = make_haproxy_command(self.config, "-W")
+        self._running = running
+
+    def write(self, text: str) -> None:
+        self.config.write_text(text.format(*(f"127.0.0.1:{port}" for port in self.ports), folder=self.folder))
+
+    def restart(self) -> None:
+        self._running.close()
+        self._running.enter_context(run_process(self.command, has_workers=True))
+        until(lambda: is_listening(self.folder / "admin"), bool, "HAProxy listens")
+
+    def read_status(self, server: str) -> str:
+        rows = (line.split(",") for line in send_command(self.folder / "admin", "show stat").splitlines())
+        return next((row[17].split()[0] for row in rows if row[:2] == ["app", server]), "absent")
+
+    @asynccontextmanager
+    async def open_console(self, settings: str = "") -> AsyncIterator[Session]:
+        text = CLUSTER_FILE.format(folder=self.folder, world=self.folder.name) + settings
+        for number, port in enumerate(self.ports, 1):
+            text += NODE.format(f"app{number}", "127.0.0.1", "app") + f"port = {port}\n"
+        text += "spare = true\n" + "".join(NODE.format(name, name, "member") for name in ("db1", "db2", "db3"))
+        async with open_cluster_file(self.folder, text) as session:
+            yield session
+
+    async def run(self, action: str, target: str) -> Plan:
+        async with self.open_console() as session:
+            run = await start_as_person(session, action, target)
+            assert await finished(run) is Outcome.DONE
+            return run.plan
+
+
+@pytest.fixture
+async def site(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> AsyncIterator[Site]:
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    with short_folder() as folder, ExitStack() as running:
+        yield Site(folder, running)
+
+
+def find_warning(plan: Plan) -> Check:
+    assert plan.impact.grade is not SafetyGrade.SAFE
+    [check] = (check for check in plan.checks if check.name == LASTING_CHECK_NAME)
+    return check
+
+
+@pytest.mark.parametrize(
+    "servers",
+    [
+        SERVERS.replace("app1 ", "app1\t").replace("{2}", "{2} disabled"),
+        SERVERS.replace("    server app3", "    default-server disabled\n    server app3"),
+    ],
+    ids=["a tab in another line", "inherited"],
+)
+async def test_ready_names_a_disabled_that_it_leaves(site: Site, servers: str) -> None:
+    site.write(HEAD + servers)
+    site.restart()
+    assert "its configuration disables app3" in find_warning(await site.run("ready", "app3")).actual
+
+
+async def test_a_file_of_another_tool_is_not_edited_and_its_template_gets_a_state_file(site: Site) -> None:
+    site.write("# This file is managed by Puppet\n" + HEAD + SERVERS)
+    template = site.config.read_text()
+    site.restart()
+    warning = find_warning(await site.run("maint", "app2"))
+    assert ("Puppet manages" in warning.actual, site.config.read_text()) == (True, template)
+    global_line, defaults_line = warning.fix.split("`")[1::4]
+    template = template.replace("defaults\n", f"{global_line}\ndefaults\n{defaults_line}\n")
+    site.config.write_text(template)
+    site.restart()
+    assert (await site.run("maint", "app2")).impact.grade is SafetyGrade.SAFE
+    site.restart()
+    assert (site.read_status("app2"), site.config.read_text()) == ("MAINT", template)
+
+
+async def test_ready_names_the_state_file_of_the_site(site: Site) -> None:
+    lines = "server-state-file {folder}/states\ndefaults\nload-server-state-from-file global\n"
+    site.write(HEAD.replace("defaults\n", lines) + SERVERS)
+    site.restart()
+    assert (await site.run("maint", "app2")).impact.grade is SafetyGrade.SAFE
+    (site.folder / "states").write_text(send_command(site.folder / "admin", "show servers state"))
+    site.restart()
+    assert f"{site.folder}/states" in find_warning(await site.run("ready", "app2")).actual
+    site.restart()
+    assert site.read_status("app2") == "MAINT"
+
+
+def mount_singly(site: Site) -> None:
+    inside = site.folder / "inside.cfg"
+    inside.touch()
+    script = f'mount --bind {site.config} {inside} && exec "$@"'
+    site.command = ["unshare", "--mount", "sh", "-c", script, "sh", *make_haproxy_command(inside, "-W")]
+
+
+@needs_root
+async def test_a_file_that_is_mounted_singly_is_edited_until_it_was_replaced(site: Site) -> None:
+    site.write(HEAD + SERVERS)
+    mount_singly(site)
+    site.restart()
+    inode = site.config.stat().st_ino
+    assert (await site.run("maint", "app2")).impact.grade is SafetyGrade.SAFE
+    assert ("disabled" in site.config.read_text(), site.config.stat().st_ino) == (True, inode)
+    copy = site.folder / "copy"
+    copy.write_text(site.config.read_text())
+    os.replace(copy, site.config)
+    assert "still sees an old copy" in find_warning(await site.run("ready", "app2")).actual
+
+
+async def test_a_file_that_the_process_does_not_load_is_not_edited(site: Site) -> None:
+    site.write(HEAD + SERVERS)
+    loaded = site.folder / "rendered.cfg"
+    loaded.write_text(site.config.read_text())
+    site.command = make_haproxy_command(loaded, "-W")
+    site.restart()
+    assert "HAProxy does not load" in find_warning(await site.run("maint", "app2")).actual
