@@ -43,7 +43,7 @@ def test_a_haproxy_cfg_gives_socket_backends_servers_and_check(tmp_path: Path) -
     assert "1 load balancer, 4 application servers" in done.stderr
     assert "config test" in done.stderr
     text = (tmp_path / "watchkeeper/clusters/prod.toml").read_text()
-    assert "If Ansible or Puppet owns that file:\n# [safety]\n# persist = false\n" in text
+    assert "To leave those files alone:\n# [safety]\n# persist = false\n" in text
 
 
 def test_a_haproxy_cfg_without_a_socket_shows_which_line_to_add(tmp_path: Path) -> None:

@@ -1,6 +1,5 @@
 """With a real HAProxy: a plan is safe only if all that the next start reads keeps its change."""
 
-import os
 from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
@@ -163,7 +162,7 @@ async def test_a_file_that_is_mounted_singly_is_edited_until_it_was_replaced(sit
     assert ("disabled" in site.config.read_text(), site.config.stat().st_ino) == (True, inode)
     copy = site.folder / "copy"
     copy.write_text(site.config.read_text())
-    os.replace(copy, site.config)
+    copy.replace(site.config)
     assert "still sees an old copy" in find_warning(await site.run("ready", "app2")).actual
 
 
