@@ -218,7 +218,8 @@ async def test_nginx_is_read_changed_and_reloaded(tmp_path: Path) -> None:
         assert " down;" in process.app.read_text()
     user = rules[Use.READ_ONLY].split()[0]
     assert refused(check(tmp_path, rules[Use.READ_ONLY]), user, reads) == []
-    assert len(refused(check(tmp_path, rules[Use.READ_ONLY]), user, shell.ran)) > 5
+    denied = refused(check(tmp_path, rules[Use.READ_ONLY]), user, shell.ran)
+    assert {Path(command.split()[0]).name for command in denied} == {"mkdir", "dd", "nginx"}
     assert refused(check(tmp_path, rules[Use.OPERATOR]), user, shell.ran) == []
 
 

@@ -32,7 +32,7 @@ STAND_INS = {
     "nginx": "echo '# configuration file FOLDER/private/file:'; cat FOLDER/private/file; echo",
     "systemctl": f"cd FOLDER; if [ $1 = show ]; then echo '{UNIT}'; else cp {KEEPALIVED_DATA} new; mv new data; fi",
 }
-REPLACED_COREUTILS = ("cat", "cp", "dd", "head", "id", "mv", "readlink", "rm", "seq", "sleep", "stat", "tr")
+REPLACED_COREUTILS = ("cat", "cp", "dd", "head", "id", "mv", "readlink", "rm", "seq", "sleep", "stat", "tr", "truncate")
 CONFIG = "http { upstream app { server 127.0.0.1:1; } }\n"
 
 
@@ -134,11 +134,13 @@ async def test_a_script_of_keepalived_in_a_closed_folder_is_not_checked(folder: 
     assert found.notes == [f"keepalived needs {folder}/private/file, which this user cannot reach"]
 
 
-async def test_a_dry_run_with_rules_for_the_other_sudo_names_the_missing_rule(folder: Path) -> None:
+async def test_a_dry_run_names_the_missing_rule_and_the_rules_fit_both_sudos(folder: Path) -> None:
     rules = await Host(folder, make_shell(folder)).print_rules()
     shell = make_shell(folder, "sudo-rs")
     shell.install(rules)
-    assert r"NOPASSWD: /usr/bin/stat -c %u\:%g\:%a -- " in await Host(folder, shell).file.find_write_problem()
+    assert await Host(folder, shell).file.find_write_problem() == ""
+    shell.install("\n".join(line for line in rules.splitlines() if "/truncate " not in line))
+    assert "NOPASSWD: /usr/bin/truncate --reference" in await Host(folder, shell).file.find_write_problem()
 
 
 @pytest.mark.parametrize("argument", ["a b", "*", "a?", ""])

@@ -54,7 +54,8 @@ class UserShell(LocalShell):
     ) -> None:
         self._hides_processes = hides_processes
         self._folder = folder
-        self._mounts = {"/etc/sudoers": folder / "sudoers", **(mounts or {})}
+        (folder / "backups").mkdir(exist_ok=True)
+        self._mounts = {"/etc/sudoers": folder / "sudoers", "/var/backups": folder / "backups", **(mounts or {})}
         self.log_path = folder / "sudo.log"
         self.install("")
         probe = ["unshare", "--mount", "mount", "--bind", folder / "sudoers", "/etc/sudoers"]
