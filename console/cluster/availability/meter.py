@@ -231,25 +231,35 @@ class TrafficMeter:
 
     def _count_due_failures(self, part: PoolMember | Route) -> None:
         """Apply rule 6. A backend counts an answer later than its server, so some may be due in the next interval."""
-        due = self.due_failures
         self.overdue_failures = Traffic()
-        if not due.turned_away:
+        if not self.due_failures.turned_away:
             return
+        latest = self.latest
+        due = self.due_failures
+        overdue = due - (latest.fail_refusals(due.failed_refusals, due.failed_redirects) - latest)
+        self.correct_intervals()
+        if self.due_failures.turned_away > _count_open(part):  # they are older than the last minute
+            self.due_failures = Traffic()
+        self.overdue_failures = overdue - self.due_failures
+
+    def correct_intervals(self) -> None:
+        """Count as many of the due failures as the intervals so far have refusals, the newest first."""
         age_s = 0.0
-        for index in range(1, len(self._last_minute) + 1):
-            old = self._last_minute[-index]
-            new = old.fail_refusals(due.failed_refusals, due.failed_redirects)
-            self._last_minute[-index] = new
-            due -= new - old
-            age_s += old.window_s
-            if index == 1:
-                self.overdue_failures = due
+        faulty_s = 0.0
+        for index in reversed(range(len(self._last_minute))):
+            due = self.due_failures
             if not due.turned_away:
                 break
-        self.due_failures = due if due.turned_away <= _count_open(part) else Traffic()
-        self.overdue_failures -= self.due_failures
-        self.intervals = list(self._last_minute)[-len(self.intervals) :]
-        self._forget_past(age_s - sum(interval.window_s for interval in self.intervals))
+            old = self._last_minute[index]
+            new = old.fail_refusals(due.failed_refusals, due.failed_redirects)
+            self._last_minute[index] = new
+            self.due_failures -= new - old
+            age_s += old.window_s
+            if new.turned_away:
+                faulty_s = age_s
+        self.intervals = list(self._last_minute)[len(self._last_minute) - len(self.intervals) :]
+        self.recent = join_periods(self.intervals)
+        self._forget_past(faulty_s - self.recent.window_s)
 
     def _forget_past(self, seconds: float) -> None:
         """Drop the newest part of the past, which has turned out to belong to a fault."""

@@ -145,9 +145,12 @@ class RateTracker:
                 meter.due_failures += due
                 backend.due_failures += due
             has_fault = entry.serving and any(judge.has_fault(entry.server) for judge in judges)
+            if has_fault and not meter.keeps_refusing:  # the backend's interval may end first, and must have a cause
+                meter.correct_intervals()
             meter.keeps_refusing = has_fault and meter.sum_beyond_window(MAX_WINDOW_S).turned_away > 0
         backend.keeps_refusing = any(reading.meter.keeps_refusing for reading in readings)
-        backend.has_undecided_refusals = any(reading.meter.has_undecided_refusals for reading in readings)
+        is_not_counted_yet = backend.keeps_refusing and backend.symptom is not Symptom.ERRORS
+        backend.has_undecided_refusals = is_not_counted_yet or any(r.meter.has_undecided_refusals for r in readings)
         meters.refused_for_s = max(meters.refused_for_s, *(judge.new_fault_age_s for judge in judges))
 
     def _are_clients_served(self, balancer: str, backend: TrafficMeter) -> bool:
