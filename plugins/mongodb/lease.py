@@ -151,6 +151,7 @@ class MongoLease:
             "downtime": hold.is_downtime,
             "persisted": hold.is_persisted,
             "dns_backends": hold.dns_backends,
+            "key_marks": hold.key_marks,
         }
         marks = {name: value for name, value in optional.items() if value}
         async with self._open_collection("holds") as holds:

@@ -72,7 +72,7 @@ async def test_one_confirmation_prepares_and_adds_a_member(hosts: NewHosts, tmp_
 async def test_a_server_gets_the_key_and_a_restart_before_any_client(hosts: NewHosts, tmp_path: Path) -> None:
     async with hosts.open_session(tmp_path) as session:
         plan = await read_plan(session, "add-server")
-        assert plan.text_to_type is None
+        assert plan.text_to_type == "app4"  # it has a key of its own
         assert (await complete(session, plan)).find_app_server("app4").is_serving
     assert hosts.world.command_log[:2] == ["app4: systemctl stop app4", "app4: systemctl start app4"]
     assert (hosts.files["app4", KEY_PATH], hosts.files["app4", "/etc/.key.watchkeeper-1"]) == (KEY, b"its own key")
@@ -275,5 +275,5 @@ async def test_a_kill_during_the_preparation_is_resumed(
                     await step.op.apply(session.plugins)
             written(folder / "after" / "state", CLUSTER, records[:count])
             async with hosts.open_session(folder / "after") as session:
-                await finish(session.resume(records[0].run_id, YES))
+                await finish(session.resume(records[0].run_id, replace(YES, typed_text=plan.text_to_type)))
             assert (hosts.files, hosts.disabled) == expected

@@ -29,6 +29,6 @@ async def test_the_writes_of_clients_are_found_but_not_those_of_a_console(tmp_pa
 
             assert await wait_until(lambda: is_reported("shop", "to shop.orders"), 60, interval_s=0.5)
             assert await wait_until(lambda: is_reported("watchkeeper", "none for 2 s"), 60, interval_s=0.5)
-            hold = replace(TEST_MAINTENANCE_HOLD, is_downtime=True, dns_backends=("app",))
+            hold = replace(TEST_MAINTENANCE_HOLD, is_downtime=True, dns_backends=("app",), key_marks=("1a2b3",))
             await session.lease_store.hold(hold)
             assert (await session.lease_store.look()).holds == (hold,)
