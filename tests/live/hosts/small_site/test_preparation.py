@@ -84,7 +84,7 @@ def test_a_separately_installed_server_gets_the_key(site: SmallSite) -> None:
     pin = printed.partition("=")[2].strip()  # `init` has pinned the certificates of the other servers
     site.type_line(f"""sed -i 's/^certificate_sha256 = \\[/&"{pin}", /' ~/.config/watchkeeper/clusters/*.toml""")
     with site.make_clients() as clients:
-        outputs = [site.type_line(f"watchkeeper run add-server {SPARE} --hold 1 --reason test --yes")]
+        outputs = [site.type_line(f"watchkeeper run add-server {SPARE} --hold 1 --reason test --confirm {SPARE}")]
     assert [site.read_server_states(balancer)[SPARE] for balancer in BALANCERS] == ["UP", "UP"]
     assert (clients.failures, clients.count_lost_writes()) == ([], 0)
     assert site.run(SPARE, f"stat -c '%U %a' {KEY_PATH}; systemctl is-enabled apache2").split() == [
