@@ -335,6 +335,8 @@ class StageReached(StageEvent, tag="runbook.reached"):
     """Only in the first stage of a target; empty: unknown."""
     versions: dict[str, str] | None = None
     """Only in the first stage of a target: what its members run."""
+    process_ids: dict[str, int] | None = None
+    """Only before a command with a rollback, and before that rollback: the main process of each unit."""
 
 
 class StoredReversal(Immutable):

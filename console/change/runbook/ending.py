@@ -47,7 +47,7 @@ class RunbookEnding:
         """Give the errors that a rollback has ended the time to leave the counters. Raises JournalError."""
 
         async def read() -> RollbackResult:
-            await self._context.read_cluster()
+            await self._context.session.refresh(*self._context.progress.changed_at_by_target)
             return self.judge_rollback()
 
         await wait_until(

@@ -66,6 +66,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """Boot ID of each target's host when its first stage was reached; empty: unknown."""
     versions: dict[str, str] = msgspec.field(default_factory=dict)
     """What each member of a target ran when that target was first reached."""
+    process_ids: dict[str, dict[str, int]] = msgspec.field(default_factory=dict)
+    """By the key of a stage: the main processes of its machine when it was first reached."""
     reached_stages: list[str] = msgspec.field(default_factory=list)
     """Their keys, in the order in which they were first reached."""
     old_fingerprints: dict[str, str] = msgspec.field(default_factory=dict)
@@ -158,6 +160,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                 if event.stage not in self.reached_stages:
                     self.reached_stages.append(event.stage)
                 self.stage_outcomes.pop(event.stage, None)
+                self.process_ids.setdefault(event.stage, event.process_ids or {})
                 self.versions = (event.versions or {}) | self.versions
                 if event.boot_id is not None:
                     target = event.stage.partition("/")[2].removesuffix("/1")

@@ -4,7 +4,8 @@ Invariant: the run is "rolled back" only if every machine that it has touched is
 
 1. A machine is changed if a change of it has no rollback, or if that rollback has not run.
 2. It is changed if its files were restored, but a process that has loaded the newer ones was not started again.
-3. It is unknown after a manual task or a failed command that nothing has reversed, and if it cannot be read.
+3. It is unknown after a manual task or a failed command that nothing has reversed, and if it cannot be read. So it is
+   with a stale process (stale_processes.py), because the console does not know which files that has loaded.
 4. Otherwise the cluster decides: each of its nodes must have its former state, and a server must serve its clients.
 5. Requests and writes must not do worse than before the run.
 
@@ -25,6 +26,7 @@ from console.change.runbook.cluster_state import (
 )
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.rollback import PendingRollback
+from console.change.runbook.stale_processes import list_stale_processes
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 
@@ -92,6 +94,9 @@ def list_leftovers(
 ) -> Iterator[Difference]:
     """What these rollbacks have left, because they are impossible or have not run (rules 1 to 3)."""
     for rollback in rollbacks:
+        for unit in list_stale_processes(progress, rollback, snapshot):
+            machine = get_machine_name(snapshot.nodes, unit.rpartition(" on ")[2])
+            yield Difference(machine, f"{unit} has not been restarted since the files were restored", is_certain=False)
         if rollback.is_settled(progress):
             continue
         for node in rollback.nodes or (WHOLE_SITE,):

@@ -69,6 +69,7 @@ from console.change.runbook.reboots import (
 )
 from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
+from console.change.runbook.stale_processes import read_process_ids
 from console.change.runbook.tables import PLACEHOLDER_PATTERN, StageTable
 from console.change.runbook.target import check_condition, describe_target
 from console.change.runbook.tiers import explain_absent_tier
@@ -130,7 +131,7 @@ class StageRunner:
             node = find_host(snapshot, task.target)
             versions = {m.name: m.version for m in snapshot.replica_set.members if m.name in task.nodes and m.version}
             reached = replace(reached, boot_id=node.boot_id if node else "", versions=versions or None)
-        await self._context.record(reached)
+        await self._context.record(replace(reached, process_ids=await read_process_ids(self._session, task)))
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(task.stage.says))
         for change in (*postponed, *await self._follow_manual_downtime(task.stage)):
             await self._context.record(events.OutsideChangeNoticed(stage=task.key, message=change))

@@ -6,7 +6,8 @@ from pathlib import Path
 from console.change.engine.run import Confirmation
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion, StageTask, find_task
+from console.change.runbook.progress import RunbookProgress
 from console.change.values.action import ParameterValue
 from console.session import Session
 
@@ -61,3 +62,11 @@ async def followed(
 def told(moments: list[RunbookEvent], kind: str) -> list[str]:
     """The stage keys, or the texts, of the moments of one kind."""
     return [moment.task.key if moment.task else moment.message for moment in moments if moment.kind == kind]
+
+
+def assert_only_manual_work_remains(progress: RunbookProgress) -> None:
+    """A rollback has restored all that the console can: it is complete unless the operator has done a manual task."""
+    done = (find_task(progress, key) for key, outcome in progress.stage_outcomes.items() if outcome == "done")
+    leftovers = {f"unknown: '{task.stage.name}' has no rollback" for task in done if task and task.stage.manual}
+    states = set(progress.state_by_machine.values()) - {"as before"}
+    assert (progress.outcome, states) == ("incomplete" if leftovers else "unwound", leftovers)

@@ -78,4 +78,5 @@ async def test_a_plan_can_be_answered_with_a_rollback_of_the_run(tmp_path: Path)
     async with memory_session(tmp_path) as (session, _):
         operator = Answers({"2/app1/3": Answer(choice="unwind")})
         run, _ = await followed(await begun(session, operator, TEXT, VALUES))
-        assert run.progress.outcome == "unwound"
+        assert run.progress.outcome == "incomplete"
+        assert run.progress.state_by_machine == {"app1": "unknown: 'by hand' has no rollback"}

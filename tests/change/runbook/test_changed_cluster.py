@@ -19,7 +19,7 @@ from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.examples import DRAINS, TEXT, VALUES
-from tests.change.runbook.operator import Says, begun, followed, told
+from tests.change.runbook.operator import Says, assert_only_manual_work_remains, begun, followed, told
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 
@@ -243,7 +243,7 @@ async def test_a_pause_lets_the_current_stage_finish(tmp_path: Path) -> None:
 async def test_a_rollback_restores_the_cluster_newest_change_first(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run, moments = await followed(await begun(session, Says(), DRAINS), unwinds("done", "3"))
-        assert run.progress.outcome == "unwound"
+        assert_only_manual_work_remains(run.progress)
         assert told(moments, "done")[-2:] == ["back/2/app2", "back/1/app1"], "newest change first"
         assert (world.get_admin_states("app1"), world.get_weights("app2")) == ({Admin.READY}, {100})
 
@@ -288,7 +288,8 @@ async def test_a_failed_rollback_stage_can_be_skipped(tmp_path: Path) -> None:
             "a rollback cannot be rolled back"
         )
         assert told(moments, "skipped") == ["back/1/app1"]
-        assert run.progress.outcome == "unwound"
+        assert run.progress.outcome == "incomplete"
+        assert run.progress.state_by_machine["app1"].startswith("changed: `drain app1` is not rolled back")
 
 
 async def test_another_console_can_continue_a_rollback(tmp_path: Path) -> None:
@@ -299,7 +300,8 @@ async def test_another_console_can_continue_a_rollback(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="unwound") as (session, world):
         run, moments = await followed(await RunbookRun.resume(session, Says(), first.progress.id))
         assert told(moments, "done") == ["back/1/app1"]
-        assert (run.progress.outcome, world.get_admin_states("app1")) == ("unwound", {Admin.READY})
+        assert_only_manual_work_remains(run.progress)
+        assert world.get_admin_states("app1") == {Admin.READY}
         with pytest.raises(PlanError, match="cannot be resumed"):
             await RunbookRun.resume(session, Says(), first.progress.id)
 

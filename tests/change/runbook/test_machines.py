@@ -15,7 +15,7 @@ from console.cluster.snapshot import Severity
 from console.presentation.card import list_causes
 from plugins.memory import world
 from tests.change.actions.balancers.pair import make_plan, run_action
-from tests.change.runbook.operator import Says, followed, told
+from tests.change.runbook.operator import Says, assert_only_manual_work_remains, followed, told
 from tests.change.runbook.shared_machines import (
     NODES_BY_MACHINE,
     Rebooter,
@@ -198,7 +198,10 @@ async def test_a_machine_that_was_rebooted_without_a_console_is_not_stopped_agai
         if rolls_back:
             run.roll_back("a test")
         _, events = await followed(run)
-    assert run.progress.outcome == ("unwound" if rolls_back else "done"), events[-1].message
+    if rolls_back:
+        assert_only_manual_work_remains(run.progress)
+    else:
+        assert run.progress.outcome == "done", events[-1].message
     assert [command for command in world(CLUSTER).command_log if "stop" in command] == []
     assert list_leftovers() == set()
 
@@ -221,7 +224,10 @@ async def test_a_console_that_is_killed_in_any_stage_is_followed_by_another(tmp_
             if rolls_back:
                 run.roll_back("bob")
             _, events = await followed(run)
-        assert run.progress.outcome == ("unwound" if rolls_back else "done"), (place, events[-1].message)
+        if rolls_back:
+            assert_only_manual_work_remains(run.progress)
+        else:
+            assert run.progress.outcome == "done", (place, events[-1].message)
         assert list_leftovers() == set(), place
         assert rolls_back or list_service_commands() == commands, place
 

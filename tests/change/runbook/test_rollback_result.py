@@ -5,6 +5,7 @@ from pathlib import Path
 
 import click
 import pytest
+from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
 from console.change.journal.run_state import list_past_changes
@@ -12,7 +13,10 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.report_reader import read_report
 from console.cli.commands.runbook_run import follow_stages
 from console.cluster.snapshot import Admin
+from console.cluster.snapshot.node import ServicePart
+from console.cluster.views import ServiceView
 from console.ports.protocols.commands import Command
+from plugins.memory.nodes import MemoryService
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.runbook.commands import INSTALL, SimulatedHosts, simulate_hosts
@@ -98,6 +102,32 @@ async def test_a_restart_by_the_console_is_repeated_after_the_file_is_restored(
     assert operator.asked == ["back/1/app1/2/manual", "back/1/app1/3/repeat for app1", "back/1/app1/1/app1"]
     assert (run.progress.outcome, run.progress.state_by_machine) == ("unwound", {"app1": "as before"})
     assert world.get_admin_states("app1") == {Admin.READY}
+
+
+@pytest.mark.parametrize(
+    ("verb", "state"),
+    [
+        ("restart", "as before"),
+        ("reload", "unknown: php-fpm on app1 has not been restarted since the files were restored"),
+    ],
+)
+async def test_a_process_that_is_older_than_the_restored_file_is_noticed(
+    tmp_path: Path, hosts: SimulatedHosts, monkeypatch: pytest.MonkeyPatch, verb: str, state: str
+) -> None:
+    look = MemoryService.look
+
+    async def look_with_process(service: MemoryService) -> ServiceView:
+        restarts = sum(command.node == service.name and "restart" in command.argv for command in hosts.started)
+        return replace(await look(service), parts=(ServicePart(name="php-fpm", process_id=100 + restarts),))
+
+    monkeypatch.setattr(MemoryService, "look", look_with_process)
+    text = read_example().replace(RESTART_ROLLBACK, RESTART_ROLLBACK.replace("restart", verb))
+    async with memory_session(tmp_path) as (session, _):
+        run, _ = await followed(await begun(session, Says(lambda task: task.key != "1/app1/5"), text))
+        run = await RunbookRun.resume(session, Says(), run.progress.id)
+        run.roll_back("a test")
+        await followed(run)
+    assert run.progress.state_by_machine == {"app1": state}
 
 
 async def test_what_clients_have_used_stays_and_its_machine_is_changed(tmp_path: Path, hosts: SimulatedHosts) -> None:

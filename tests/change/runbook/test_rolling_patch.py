@@ -19,7 +19,7 @@ from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
-from tests.change.runbook.operator import Says, followed, told
+from tests.change.runbook.operator import Says, assert_only_manual_work_remains, followed, told
 from tests.cluster.pictures import calm
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
@@ -184,8 +184,8 @@ async def test_a_rollback_starts_the_node_that_is_still_stopped(tmp_path: Path) 
             if moment.kind == "stage" and moment.task and moment.task.key == "4/app2/3":
                 run.roll_back("a test")
 
-        _, moments = await followed(run, at)
-        assert run.progress.outcome == "unwound", [moment.message for moment in moments][-3:]
+        await followed(run, at)
+        assert_only_manual_work_remains(run.progress)
         assert not world.stopped_nodes
         assert world.get_admin_states("app2") == {Admin.READY}
         assert [command for command in world.command_log if command.startswith("app1: systemctl")] == [

@@ -164,7 +164,7 @@ async def test_the_counts_of_a_resumed_run_cover_all_of_it(tmp_path: Path) -> No
         async with send_traffic(session, world, LateFault(world).fails, 1, 0.25):
             run, _ = await followed(await begun(session, Says(), make_runbook(MAINT, WAIT, READY)))
             world.add_requests("app2", 5, 5)  # while it is stopped
-            await session.refresh()
+            await asyncio.sleep(5)
             run = await RunbookRun.resume(session, Says(), run.progress.id)
             run.roll_back("a test")
             tally = run.begin_tally()

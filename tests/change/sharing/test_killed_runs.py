@@ -15,7 +15,7 @@ from console.change.runbook.execution import RunbookRun
 from console.cluster.snapshot import Admin
 from plugins.memory import world
 from tests.change.action_cases import Example, complete, list_differences, parametrize_examples, read_all
-from tests.change.runbook.operator import Says, followed
+from tests.change.runbook.operator import Says, assert_only_manual_work_remains, followed
 from tests.change.sharing.colleagues import (
     CLUSTER,
     collect_kills,
@@ -50,7 +50,10 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
             if rolls_back:
                 run.roll_back("bob")
             _, events = await followed(run)
-            assert run.progress.outcome == ("unwound" if rolls_back else "done"), (place, events[-1].message)
+            if rolls_back:
+                assert_only_manual_work_remains(run.progress)
+            else:
+                assert run.progress.outcome == "done", (place, events[-1].message)
             assert bob.list_interrupted_runs_and_runbooks() == ([], []), place
             assert verify_chain(bob.journal.path).ok
         assert (state.stopped_nodes, state.get_admin_states("app1"), state.lease_store.holds) == (

@@ -1,0 +1,47 @@
+"""Finds the processes that may still run what a rollback has removed from the disk.
+
+The main process of each unit or container is read before a command with a rollback, and before that rollback. One that
+has started between these two moments, and still runs, has loaded its files before they were restored.
+
+Example: `install` is reversed by `mv`, and the later `restart` by `reload`. The reload comes first, so PHP is stale.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from console.change.journal.stage_numbers import get_rolled_back_key
+from console.change.runbook.operator import RunbookSession, StageTask
+from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.rollback import PendingRollback
+from console.cluster.snapshot import Node, Snapshot
+from console.cluster.snapshot.machines import find_machine
+
+
+async def read_process_ids(session: RunbookSession, task: StageTask) -> dict[str, int] | None:
+    """The main processes on the machines of a command, by `unit on node`; None for other stages, and without units."""
+    is_rollback = get_rolled_back_key(task.key) != task.key
+    if not (task.stage.command and (task.stage.rollback or is_rollback)):
+        return None
+    targets = task.list_action_targets(session.snapshot)
+    names = [node.name for node in _list_nodes(session.snapshot, targets) if node.service_parts]
+    return _list_process_ids(await session.refresh(*names), targets) if names else None
+
+
+def list_stale_processes(progress: RunbookProgress, rollback: PendingRollback, snapshot: Snapshot) -> list[str]:
+    """The units that have started after the work which this rollback has reversed, and not again since."""
+    if rollback.task is None or not (rollback.is_work and rollback.is_settled(progress)):
+        return []
+    before_work = progress.process_ids.get(rollback.key, {})
+    before_rollback = progress.process_ids.get(rollback.task.key, {})
+    running = {unit: id for unit, id in _list_process_ids(snapshot, rollback.nodes).items() if id}
+    return [unit for unit, id in running.items() if before_work.get(unit, id) != id == before_rollback.get(unit)]
+
+
+def _list_process_ids(snapshot: Snapshot, targets: Iterable[str]) -> dict[str, int]:
+    nodes = _list_nodes(snapshot, targets)
+    return {f"{part.name} on {node.name}": part.process_id for node in nodes for part in node.service_parts}
+
+
+def _list_nodes(snapshot: Snapshot, targets: Iterable[str]) -> Iterator[Node]:
+    for target in targets:
+        if machine := find_machine(snapshot.nodes, target):
+            yield from machine.nodes
