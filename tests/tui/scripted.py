@@ -10,9 +10,11 @@ import pytest
 
 from console.change.journal import Record
 from console.change.runbook import Runbook
+from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.values.action import ParameterValue
+from console.change.values.client_impact import read_service
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.tui import runbook_driver as guide
 from tests.tui.records import FixedJournal
@@ -89,6 +91,9 @@ class ScriptedRun:
     ends: bool = False
     said: list[str] = field(default_factory=list)
     """What it was told to do."""
+
+    def begin_tally(self) -> ClientTally:
+        return ClientTally(read_service(self.guide._get_snapshot()))
 
     async def execute(self) -> AsyncGenerator[RunbookEvent]:
         for after_s, moment in self.told:

@@ -14,6 +14,7 @@ from console.change.runbook.error import RunStopped, StageError
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
+from console.change.runbook.tier_state import read_until_known
 from console.change.runbook.tiers import find_selection_problem, list_missed_members
 from console.change.values.plan import PlanError
 from console.cluster.snapshot import Snapshot
@@ -80,7 +81,9 @@ class RunbookContext(Immutable):
         if key not in self.progress.targets and selector in TLS_SELECTORS:
             await self._select_tls_targets(key, selector, only)
         elif key not in self.progress.targets:
-            snapshot = await (self.read_states() if selector == "each app server" else self.session.refresh())
+            snapshot = await read_until_known(
+                self.read_states if selector == "each app server" else self.session.refresh
+            )
             if problem := find_selection_problem(snapshot, selector, only, also):
                 raise StageError(problem)
             targets = select_nodes(snapshot, selector, only, also)

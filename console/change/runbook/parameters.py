@@ -16,6 +16,7 @@ from console.change.runbook.selectors import (
     SELECTOR_BY_PARAMETER_TYPE,
     split_names,
 )
+from console.change.runbook.tier_state import UNREAD_FIX, explain_unread_tier
 from console.change.runbook.typed_commands import check_typed_command
 from console.change.values.action import INPUT_HINT_BY_TYPE, ParameterValue
 from console.cluster.layout import Layout
@@ -160,6 +161,9 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         known = self.list_nodes(snapshot)
         for name in named:
             meant = get_machine_name(snapshot.nodes, name) if self.type == "machines" else name
+            is_listed = snapshot.find_node(meant) is not None
+            if meant not in known and is_listed and (unread := explain_unread_tier(snapshot, "servers", "members")):
+                raise ParameterError(f"--param {self.name}", f"cannot use '{name}': {unread}. {UNREAD_FIX}")
             if meant not in known:
                 hint = format_name_suggestion(name, known)
                 names = ", ".join(known) or "none"

@@ -1,4 +1,4 @@
-"""Whether a tier is unread, absent or present, and what that means for the stages of a runbook.
+"""What the state of a tier (tier_state.py) means for the stages of a runbook.
 
 1. An unread tier stops the run, because an empty or short list of its nodes is no fact.
 2. An absent tier has been read, and has no node. Its stages and checks are omitted.
@@ -8,12 +8,8 @@
 Example: lb1 does not answer, so no server is known to be in a backend. `each app server` stops the run by rule 1.
 """
 
-from enum import Enum, auto
-from typing import Literal
-
 from msgspec.structs import replace
 
-from console.base.values.immutable import Immutable
 from console.base.values.text import inflect, join_names
 from console.change.runbook.certificates import TLS_SELECTORS
 from console.change.runbook.machines import MACHINE_SELECTOR
@@ -26,10 +22,16 @@ from console.change.runbook.selectors import (
 )
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.tables import StageTable, fill_placeholders
+from console.change.runbook.tier_state import (
+    UNREAD_FIX,
+    TierName,
+    TierState,
+    describe_silence,
+    explain_unread_tier,
+    read_tier,
+)
 from console.change.values.plan import Check
-from console.cluster.snapshot import Balancer, Health, Member, Snapshot
-
-TierName = Literal["servers", "members", "balancers"]
+from console.cluster.snapshot import Health, Member, Snapshot
 
 MEMBER_SELECTORS = ("each secondary", "each member", "each member or arbiter")
 TIERS_BY_SELECTOR: dict[str, tuple[TierName, ...]] = {
@@ -58,58 +60,6 @@ TIER_BY_CONDITION: dict[str, TierName] = {
     "every member runs the version": "members",
     "every balancer answers": "balancers",
 }
-UNREAD_FIX = "`watchkeeper check` shows the cause"
-
-
-class TierState(Enum):
-    """What is known about the nodes of a tier."""
-
-    UNREAD = auto()
-    ABSENT = auto()
-    PRESENT = auto()
-
-
-class TierReading(Immutable):
-    """The state of a tier, and why it is not present."""
-
-    state: TierState
-    reason: str = ""
-
-
-def read_tier(snapshot: Snapshot, tier: TierName) -> TierReading:
-    """The state of a tier. The cluster file lists the load balancers, so these are never unread."""
-    if tier == "servers":
-        return _read_servers(snapshot)
-    if tier == "members":
-        return _read_members(snapshot)
-    if snapshot.balancers:
-        return TierReading(TierState.PRESENT)
-    return TierReading(TierState.ABSENT, "the cluster has no load balancer")
-
-
-def _read_servers(snapshot: Snapshot) -> TierReading:
-    """One load balancer may be silent, if another one lists every server."""
-    silent = [balancer for balancer in snapshot.managed_balancers if balancer.health is not Health.UP]
-    are_all_listed = bool(snapshot.app_servers) and all(server.entries for server in snapshot.app_servers)
-    if silent and not are_all_listed:
-        return TierReading(TierState.UNREAD, f"the servers are unknown, because {_describe_silence(silent)}")
-    if snapshot.app_servers:
-        return TierReading(TierState.PRESENT)
-    return TierReading(TierState.ABSENT, "the cluster has no application server")
-
-
-def _read_members(snapshot: Snapshot) -> TierReading:
-    replica_set = snapshot.replica_set
-    if not replica_set.is_known:
-        return TierReading(TierState.UNREAD, "the members are unknown, because the replica set cannot be read")
-    if replica_set.members:
-        return TierReading(TierState.PRESENT)
-    return TierReading(TierState.ABSENT, "the cluster has no replica set")
-
-
-def _describe_silence(parts: list[Balancer] | list[Member]) -> str:
-    reason = f" ({parts[0].reason})" if parts[0].reason else ""
-    return f"{join_names(part.name for part in parts)} cannot be read{reason}"
 
 
 def explain_absent_tier(snapshot: Snapshot, stage: StageTable, on: str) -> str | None:
@@ -125,12 +75,6 @@ def _explain_absence(snapshot: Snapshot, tiers: tuple[TierName, ...]) -> str | N
     if readings and all(reading.state is TierState.ABSENT for reading in readings):
         return readings[0].reason
     return None
-
-
-def explain_unread_tier(snapshot: Snapshot, *tiers: TierName) -> str | None:
-    """Why the first of these tiers that is unread is so; None if all have been read."""
-    readings = (read_tier(snapshot, tier) for tier in tiers)
-    return next((reading.reason for reading in readings if reading.state is TierState.UNREAD), None)
 
 
 def check_tier_is_read(snapshot: Snapshot, condition: str, check: Check) -> Check:
@@ -154,7 +98,7 @@ def find_selection_problem(snapshot: Snapshot, selector: str, only: str = "", al
     if unavailable:
         return f"{', '.join(unavailable)} is down, or no longer in the cluster"
     if silent := [member for member in list_missed_members(snapshot, selector) if member.health is Health.UNKNOWN]:
-        return f"{_describe_silence(silent)}. {UNREAD_FIX}"
+        return f"{describe_silence(silent)}. {UNREAD_FIX}"
     is_optional = selector in TLS_SELECTORS  # of these two selectors, one is always empty
     if is_optional or _explain_absence(snapshot, tiers) or select_nodes(snapshot, selector, only, also):
         return None

@@ -83,6 +83,7 @@ class ServerTrials:
         self._context = context
         self._trials: dict[str, _Trial] = {}
         self._changing_server = ""
+        self._shown_doubts: dict[str, str] = {}
         self._accepted_names: set[str] = set()
 
     def begin_change(self, target: str) -> None:
@@ -146,16 +147,17 @@ class ServerTrials:
     async def check_before(self, task: StageTask, is_cancelled: Callable[[], bool], *, is_accepted: bool) -> None:
         """Apply rule 1 to a stage that may take a node out. Raises StageError.
 
-        With `is_accepted`, the operator has read what speaks against the servers, and has chosen to continue.
+        With `is_accepted`, the operator has chosen to continue after the last problem of this stage.
         """
         own_nodes = (*task.nodes, task.fill_placeholders(task.stage.on))
-        if not is_accepted:
-            await self.wait_for_results(is_cancelled, own_nodes)
+        if is_accepted:
+            self._accepted_names |= self._shown_doubts.keys()
+        await self.wait_for_results(is_cancelled, own_nodes)
         self.raise_if_failed()
         doubts = {name: text for name, text in self.describe_doubts().items() if name not in own_nodes}
-        if is_accepted:
-            self._accepted_names |= doubts.keys()
-        elif texts := tuple(text for name, text in doubts.items() if self._is_new_doubt(name)):
+        self._shown_doubts = {name: text for name, text in doubts.items() if self._is_new_doubt(name)}
+        if self._shown_doubts:
+            texts = tuple(self._shown_doubts.values())
             raise StageError("nothing else is changed before each returned server serves: ", texts)
 
     def raise_if_failed(self) -> None:

@@ -1,6 +1,6 @@
 """Checks the shared progress of a runbook against this console's own copy of the runbook."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from console.change.runbook.library import BY_MACHINE_DIR, UNMANAGED_DIR
 from console.change.runbook.machines import ROLE_BY_SELECTOR
 from console.change.runbook.operator import find_task
 from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.rollback import FAILING_SERVER_KEY, REPEAT_KEY, RESTORED_SERVER_KEY
 from console.change.runbook.selectors import SELECTORS
 from console.change.takeover.released_runbooks import is_released_runbook
 from console.change.values.action import ReverseAction
@@ -47,6 +48,8 @@ def check_run_matches_stage(
     """Raises PlanError unless the stage with this key makes such a change, or rolls it back."""
     stage_key = get_rolled_back_key(key)
     allowed = {(r.action, r.target) for (stage, _), r in reversals.items() if r and stage == stage_key != key}
+    if stage_key != key:
+        allowed |= _list_repairs(key, [target for stage, target in reversals if stage == stage_key])
     if task := find_task(progress, stage_key):
         if run.action == run_command.NAME and (task.stage.runs_command or isinstance(task.stage.rollback, list)):
             return  # its run can only be followed, and never starts the command
@@ -57,6 +60,15 @@ def check_run_matches_stage(
         allowed |= {(task.stage.action, target) for target in targets}
     if (run.action, run.target) not in allowed:
         raise PlanError(f"stage {key} of the runbook does not run {run.action} {run.target}")
+
+
+def _list_repairs(key: str, targets: Iterable[str]) -> set[tuple[str, str]]:
+    """What a run may do to these targets of a stage after a failed trial, or after their files were restored."""
+    purpose = key.rpartition("/")[2]
+    if purpose.startswith(REPEAT_KEY):
+        return {("restart", target) for target in targets}
+    action = {FAILING_SERVER_KEY: "maint", RESTORED_SERVER_KEY: "ready"}.get(purpose)
+    return {(action, target) for target in targets} if action else set()
 
 
 def check_parameters_match_stage(progress: RunbookProgress, key: str, plan: Plan) -> None:

@@ -29,6 +29,7 @@ from console.change.runbook.new_hosts import propose_new_hosts
 from console.change.runbook.progress import RunbookProgress, list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
+from console.change.runbook.tier_state import read_until_known
 from console.change.values.action import ParameterValue
 from console.cli.commands.change import open_session, require_reason
 from console.cli.commands.rehearsal import run_rehearsal
@@ -194,7 +195,7 @@ def run(
     async def execute() -> int:
         async with open_session(file, read_only=get_settings().read_only) as session:
             named = await _watch_new_hosts(session, book, values)
-            adapted = adapt_to_site(book, await session.refresh())
+            adapted = adapt_to_site(book, await read_until_known(session.refresh))
             adapted.check_node_names(named, session.snapshot)
             if not targets:  # else they are checked already
                 validate_stage_arguments(adapted, named, session.snapshot, session.plan_on_snapshot)
@@ -371,7 +372,7 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, ParameterValue], as
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
         values = await _watch_new_hosts(session, book, values)
-        book = adapt_to_site(book, await session.refresh())
+        book = adapt_to_site(book, await read_until_known(session.refresh))
         stages = await session.read_and_dry_run(book, values)
         session.discard_unused_hosts()
         if as_json:

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.runbook import Runbook
+from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.execution import RunbookRun
 from plugins.memory import cluster_file, world
 from tests.change.memory_session import memory_session, open_cluster_file
@@ -41,6 +41,11 @@ async def test_an_unread_load_balancer_stops_the_run_and_is_named(tmp_path: Path
         await session.refresh()
         [stage] = await session.read_and_dry_run(Runbook.decode("t", text, Path("t.toml")), {})
         run, moments = await followed(await begun(session, Says(), text))
+        runbook = bundled("rolling-restart")
+        with pytest.raises(
+            RunbookError, match="cannot use 'app1': the servers are unknown, because lb1 cannot be read"
+        ):
+            runbook.check_node_names(runbook.resolve_values({"only": "app1"}), session.snapshot)
     assert (stage.status, run.progress.outcome, run.progress.targets) == ("refused", "stopped", {})
     assert "lb1 cannot be read" in stage.message
     assert "lb1 cannot be read" in moments[-1].message

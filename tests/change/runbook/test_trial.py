@@ -10,11 +10,14 @@ from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
 from console.change.runbook.report_reader import read_report
 from console.cluster.snapshot import Admin
 from plugins.memory import World
+from plugins.memory import world as find_world
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.runbook.commands import INSTALL, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed, told
+from tests.change.runbook.test_commands import install_runbook
+from tests.change.sharing.colleagues import CLUSTER, open_console, take_over
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
@@ -172,3 +175,14 @@ async def test_the_counts_of_a_resumed_run_cover_all_of_it(tmp_path: Path) -> No
         report = read_report(list(session.journal.read_records()), run.progress.id)
     assert tally.summary.startswith(f"{count_errors()} of ")
     assert dict(report.facts)["requests"].startswith(f"{count_errors()} of ")
+
+
+async def test_a_colleague_can_take_over_a_run_after_its_failed_trial(tmp_path: Path) -> None:
+    text = make_runbook(MAINT, WAIT, READY)
+    async with open_console(tmp_path, "ann") as ann:
+        site = find_world(CLUSTER)
+        async with send_traffic(ann, site, LateFault(site).fails, 1, 0.25):
+            await followed(await begun(ann, Says(), text))
+    async with open_console(tmp_path, "bob") as bob:
+        run = await RunbookRun.resume(bob, Says(), await take_over(bob, install_runbook(tmp_path, text)))
+    assert run.progress.failed_servers == {"app1": "1/app1/3"}
