@@ -22,8 +22,9 @@ from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title, list_stage_positions
 from console.change.runbook.tables import WORK_KINDS, fill_placeholders
+from console.change.runbook.typed_commands import quote_stored_commands
 from console.change.values.action import ParameterValue, ReverseAction
-from console.change.values.former_defaults import FORMER_DEFAULTS, FORMER_DOWNTIME_DEFAULTS
+from console.change.values.former_defaults import FORMER_DEFAULTS, FORMER_DOWNTIME_DEFAULTS, SHELL_TEXT_VERSION
 from console.change.values.plan import PlanError
 from console.ports.protocols import MALFORMED
 
@@ -282,10 +283,13 @@ def _fill_in_former_defaults(runbook: Runbook, values: Mapping[str, ParameterVal
 
 
 def _make_progress(start: events.RunbookBegan, record: Record) -> RunbookProgress:
+    runbook = decode_runbook(start)
+    has_shell_texts = (start.defaults_version or 0) >= SHELL_TEXT_VERSION
+    names = [parameter.name for parameter in runbook.table.parameters if parameter.type == "command"]
     return RunbookProgress(
         id=start.runbook_id,
-        runbook=decode_runbook(start),
-        parameter_values=dict(start.values),
+        runbook=runbook,
+        parameter_values=dict(start.values) if has_shell_texts else quote_stored_commands(start.values, names),
         cluster=record.cluster,
         operator=record.user,
         reason=record.reason or "",

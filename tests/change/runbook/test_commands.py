@@ -418,3 +418,20 @@ async def test_after_a_takeover_a_script_ends_only_the_hold_of_its_run(
         run, moments = await followed(await RunbookRun.resume(bob, TerminalOperator("a test", SCRIPT), id))
     assert run.progress.outcome == outcome, moments[-1].message
     assert ("by carl" in moments[-1].message) is is_held_by_colleague
+
+
+async def test_a_run_of_the_release_before_is_resumed_with_the_commands_that_were_confirmed(
+    tmp_path: Path, hosts: SimulatedHosts
+) -> None:
+    """That release had no shell for a typed command, and has accepted this value in a word with a space."""
+    text = ONE_COMMAND.replace('["df"]', '"{work}"') + 'on = "app1"\n[[stages]]\nname = "log"\non = "app1"\n'
+    text += 'command = ["logger", "done: {note}"]\n[[parameters]]\nname = "note"\n'
+    text += '[[parameters]]\nname = "work"\ntype = "command"\n'
+    values = {"work": "echo $HOME", "note": "a b"}
+    began = events.RunbookBegan(runbook_id="a1b2c3d4", name="t", text=text, values=values, defaults_version=1)
+    async with open_console(tmp_path, "ann") as ann:
+        await ann.journal.write(began, reason="a test")
+        run = await RunbookRun.resume(ann, Says(), began.runbook_id)
+        run.confirm(await ann.read_and_dry_run(run.progress.runbook, run.progress.parameter_values, run.progress))
+        await followed(run)
+    assert (run.progress.outcome, hosts.log) == ("done", ["app1: echo '$HOME'", "app1: logger 'done: a b'"])
