@@ -33,9 +33,10 @@ def check_spare_can_join(snapshot: Snapshot, spare: SpareMember, votes: int) -> 
     replica_set = snapshot.replica_set
     members = [member for member in replica_set.members if member.configured]
     yield _check_active_votes(members)
-    yield _check_loopback(members, spare)
     yield _check_health(spare)
+    loopback = _check_loopback(members, spare)
     if spare.health is not Health.UP:  # all else about it is unknown
+        yield from (() if loopback.ok else (loopback,))
         yield _check_connections(members, spare)
         return
     yield _check_set_name(spare)
@@ -45,6 +46,7 @@ def check_spare_can_join(snapshot: Snapshot, spare: SpareMember, votes: int) -> 
     yield _check_identity(members, spare)
     yield from _check_short_name(members, spare)
     yield _check_connections(members, spare)
+    yield loopback
     yield check_version(replica_set.primary, spare)
     yield _check_compatibility(replica_set.primary, spare)
     yield _check_clock(spare)
