@@ -19,6 +19,7 @@ from console.change.operations.nodes.host_checks import check_hosts, list_step_i
 from console.change.planning.judgement import has_impact_ahead, judge_operations
 from console.change.values.events import EventKind
 from console.change.values.plan import Check, Step, describe_blocking_checks
+from console.cluster.replication.arbiters import has_no_spare_beside_arbiter
 from console.cluster.snapshot import Snapshot
 
 PRECONDITION_TIMEOUT_S = 15.0
@@ -97,7 +98,11 @@ class StepGate:
         judged = judge_operations(run.plan, steps, snapshot, self._cluster.planner, is_rollback=is_rollback)
         if lost := set(judged.unreachable_balancers) - set(run.plan.unreachable_balancers):
             return f"{join_names(lost)} can no longer be read, which this plan does not allow for: run it again"
-        if judged.impact.is_worse_than(run.plan.impact):
+        # Beside an arbiter, every step-down is graded CAUTION, because such a set can never lose a member with data.
+        is_usual_hand_back = (
+            steps[0].hands_back and judged.impact.after.can_write and has_no_spare_beside_arbiter(snapshot.replica_set)
+        )
+        if judged.impact.is_worse_than(run.plan.impact) and not is_usual_hand_back:
             return describe_worsening(run.plan, replace(run.plan, impact=judged.impact))
         settled = {check.name for check in run.plan.checks if check.lasts_for_run}
         failed = [check for check in judged.blocking_checks if check.name not in settled]

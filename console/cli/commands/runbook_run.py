@@ -80,7 +80,9 @@ class GivenAnswers(Immutable, kw_only=True):
             problem = f"the command was not started, because clients can reach {join_names(names)}"
             return f"{problem}. Resume the run when they cannot, or with `{option}` to run it anyway"
         overrules_colleague = plan.overridden_hold_owner and not question.overrules_only_own_run
-        if plan.impact.grade is SafetyGrade.UNSAFE or overrules_colleague:
+        # Beside an arbiter, every stop of a member with data has that harm, and the dry run shows it.
+        is_unsafe = plan.impact.grade is SafetyGrade.UNSAFE and not plan.impact.only_delays_majority_writes
+        if is_unsafe or overrules_colleague:
             return f"this plan {plan.risk_description}. To accept that, resume the run with `{option}`"
         if question.cooldown_warning and not self.skips_cooldown:
             return f"{question.cooldown_warning} Wait, or check the set and resume the run with --again"

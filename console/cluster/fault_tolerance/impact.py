@@ -80,6 +80,16 @@ class Impact(Immutable, kw_only=True):
     is_harmless: bool = False
     """It takes nothing away that works now."""
 
+    @property
+    def only_delays_majority_writes(self) -> bool:
+        """Whether requests and default writes go on, as during the stop of a member beside an arbiter."""
+        after = self.after
+        has_primary = after.votes_up >= after.majority and after.electable_count > 0
+        delays_majority = self.before.is_majority_met and after.data_voters_up < after.write_majority
+        keeps_servers = after.servers_up > 0 or self.before.servers_up == 0
+        is_served = has_primary and after.is_write_concern_met and keeps_servers
+        return delays_majority and is_served and not self.is_irreversible
+
     def is_worse_than(self, other: Impact) -> bool:
         """Whether it deletes or exposes more than another impact, or has a worse grade or a further reason for it."""
         if self.deletes_more_than(other) or not set(self.exposed_nodes) <= set(other.exposed_nodes):

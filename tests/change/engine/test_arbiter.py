@@ -10,6 +10,7 @@ from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
+from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.session import Session
 from plugins.memory import World
 from tests.change.engine.runs import finish, read_kinds, read_plan, start_as_person
@@ -104,3 +105,14 @@ async def test_no_member_is_stopped_if_all_writes_would_wait(session: Session, w
     world.write_concern = "majority"
     [check] = (await read_plan(session, "restart", "db2")).blocking_checks
     assert "defaultWriteConcern: {w: 1}" in check.fix
+
+
+async def test_a_script_confirms_the_rolling_restart_with_the_name_of_the_cluster(
+    session: Session, world: World
+) -> None:
+    world.write_concern = 1
+    runbook = load_runbook("rolling-restart", NO_CONFIG)
+    script = TerminalOperator("a test", GivenAnswers(confirms_plans=True))
+    run = await RunbookRun.start(session, script, runbook, runbook.resolve_values({"only": "db2"}), "a test")
+    ended, events = await followed(run)
+    assert ended.progress.result.is_completed, events[-1].message

@@ -83,12 +83,15 @@ async def compare_with_members(
 
 
 async def _read_config(host: MemberHost, unit: MongodUnit, path: str) -> str | None:
-    """The text of its file; None if that cannot be read, or does not decide alone."""
+    """The text of its file; None if it is unreadable, or the unit has options. Raises Refused if it is slow."""
     if not path.startswith("/") or unit.has_other_options:
         return None
     file = TextFile(host.node, host.shell, path, has_secrets=True)
-    with suppress(api.Refused):
+    try:
         return await file.read()
+    except api.Refused as problem:
+        if api.classify(str(problem)).code is api.ReasonCode.NO_ANSWER:
+            raise
     with suppress(api.Refused):
         return await replace(file, sudo=(await make_root_runner(host)).uses_sudo).read()
     return None

@@ -81,7 +81,7 @@ async def test_the_lines_quote_every_name_and_can_be_repeated(new: NewHost) -> N
     new.run(*list_lines(found), *list_lines(found))
     assert (await new.compare(ODD_NAME, security={"keyFile": str(key)})).differences == ()
     assert not (new.folder / "x").exists()
-    assert (new.folder / "mongod.conf.old.~1~").read_text() == original
+    assert (new.folder / "mongod.conf.old").read_text() == original
 
 
 async def test_a_host_that_only_lacks_the_sizes_of_its_peers_gets_them(new: NewHost) -> None:
