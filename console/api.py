@@ -57,6 +57,7 @@ from console.cluster.snapshot import (
     WriteConcern as WriteConcern,
     WriteProbe as WriteProbe,
     SavedState as SavedState,
+    ServerModel as ServerModel,
     StateOverride as StateOverride,
     UneditableLine as UneditableLine,
     WrittenLine as WrittenLine,

@@ -13,6 +13,7 @@ from console.cluster.merging.unmanaged import make_assumed_entry as make_assumed
 from console.cluster.snapshot.bypass import RECENT_REQUEST_S as RECENT_REQUEST_S
 from console.ports.bundled_shell import ForwardingForbidden as ForwardingForbidden
 from console.ports.bundled_shell import RefusedForwarding as RefusedForwarding
+from console.ports.file_edits import report_edit as report_edit
 from console.ports.flags import COUNTED_PROBE_AGENT as COUNTED_PROBE_AGENT
 from console.ports.flags import FLAGGED_STATUS as FLAGGED_STATUS
 from console.ports.flags import SERIES_PROBE_AGENT as SERIES_PROBE_AGENT

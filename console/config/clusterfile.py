@@ -58,6 +58,8 @@ class SafetyTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """How long after a step-down or a reconfiguration another one needs a confirmation."""
     persist: bool = True
     """False: a tool owns the configuration of the load balancers, so no plan writes it, or asks because of that."""
+    after_edit: tuple[str, ...] = ()
+    """A command that runs on a host after a file was edited there; the reason of the change is its last argument."""
 
 
 class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):

@@ -32,6 +32,7 @@ RECORD_LABELS: dict[type[events.JournalEvent], str] = {
     events.StepUndone: "rollback verified",
     events.StepWarning: "warning",
     events.OperationRepeated: "repeated",
+    events.AfterEdit: "after edit",
     events.StepReconciled: "step checked",
     events.HoldBegun: "out of service",
     events.HoldEnded: "back in service",

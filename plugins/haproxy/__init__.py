@@ -11,20 +11,21 @@ from msgspec.structs import replace
 from console import api
 from plugins._shared.host.certificates import CertificateReader
 from plugins._shared.host.local import LocalShell
-from plugins.haproxy.config_file import ConfigurationFile
+from plugins.haproxy.config_file import DEFAULT_CHECKER, ConfigurationFile
 from plugins.haproxy.dynamic_servers import make_backend
 from plugins.haproxy.stop_detection import ConnectFailureDiagnoser
 
 from . import answers
 from .answers import ParseError, ProcessInfo, ServerStates, StatsRow
 from .bypasses import select_managed_entries
-from .checker import CHECK_TIMEOUT_S, DEFAULT_CHECKER, list_config_paths
+from .checker import CHECK_TIMEOUT_S, list_config_paths
 from .commands import ServerCommands
 from .config import parse_backends, read_config
 from .configuration_check import verify_configuration
 from .discovery import ConfigReader
 from .grant import add_script_step
 from .loaded_files import NextStart
+from .master_process import MasterProcess
 from .proxies import ProxyConfig
 from .raw import fetch_documents
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
@@ -99,6 +100,7 @@ class HAProxy(ServerCommands):
         self._file = ConfigurationFile(
             context.name, shell, settings, self._list_edited_files, self._next_start.read_process_facts
         )
+        self._master = MasterProcess(context.name, shell, self._next_start, sudo=settings.sudo)
         self._stop_detector = ConnectFailureDiagnoser(self._runtime, self._main_path, settings.deadline_s)
         self._host_shell = LocalShell() if self._runtime.is_local else self._runtime.shell
         if self._host_shell is None and context.shells and context.name in context.hosts:
@@ -180,7 +182,9 @@ class HAProxy(ServerCommands):
     def _add_files(self, backend: api.Backend, states: ServerStates) -> api.Backend:
         """The backend with what the next start reads for it."""
         backend = self._file.with_config_lines(backend, list_disabled_at_start(backend.name, states))
-        return replace(backend, overrides=self._state_files.list_overrides(backend.name))
+        can_reload = bool(self._units) or self._next_start.known_files.has_master
+        overrides = self._state_files.list_overrides(backend.name)
+        return replace(backend, overrides=overrides, prefers_reload=backend.prefers_reload and can_reload)
 
     def _list_configured_backends(self) -> list[str]:
         names = [name for name, backend in self._config.items() if backend.addresses]
@@ -196,6 +200,17 @@ class HAProxy(ServerCommands):
     async def check_configuration(self) -> None:
         self._mark_files_outdated()
         await self._file.check()
+
+    async def require_reload_permission(self) -> None:
+        await self._read_info()
+        await self._master.require_permission()
+
+    async def reload(self) -> None:
+        await self._read_info()
+        await self._master.reload()
+
+    def reload_command(self) -> str:
+        return self._master.format_command()
 
     async def find_saved_servers(self, entries: Sequence[api.PoolMember]) -> Sequence[tuple[str, str]]:
         self._mark_files_outdated()

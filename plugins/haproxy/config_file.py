@@ -16,6 +16,7 @@ from plugins._shared.host.sudo import SudoCommand
 from plugins._shared.host.textfile import COMMAND_TIMEOUT_S, Copies, TextFile
 
 from .checker import CHECK_TIMEOUT_S, Checker, Configuration, Settings, list_config_paths
+from .checker import DEFAULT_CHECKER as DEFAULT_CHECKER
 from .config import SUFFIX, list_files, make_listing_argv, read_files
 from .sections import SourceFile, list_variable_names
 from .server_lines import BackendServerLines, apply_changes, parse_server_lines, unescape_line

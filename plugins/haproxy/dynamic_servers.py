@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from msgspec.structs import replace
 
-from console.api import Backend, join_names, split
+from console.api import Backend, ServerModel, is_ip, join_names, split
 from plugins.haproxy.answers import SERVER_TYPE, StatsRow
 from plugins.haproxy.options import (
     RuntimeOptions,
@@ -19,7 +19,9 @@ from plugins.haproxy.options import (
     to_runtime_options,
 )
 from plugins.haproxy.proxies import ProxyConfig
+from plugins.haproxy.server_lines import DISABLED_MARK
 from plugins.haproxy.server_names import find_own_values, make_host_pattern
+from plugins.haproxy.tokenizer import quote_word
 
 DEFAULT_HEALTH_CHECK_OPTIONS = ("check", "inter", "2s", "fall", "3", "rise", "2")
 """The health check of a server if haproxy.cfg does not define one."""
@@ -45,10 +47,9 @@ def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, ProxyConf
     template = find_template_server(servers, facts)
     words = _generalize_options(facts, template) if facts else ()
     options = _make_options(facts, words)
-    with_cookie = ("cookie", "{server}") if cookie else ()
-    line_options = _make_line_options(template, words) if facts else ("check",)
-    if facts and facts.may_disable_new_server:
-        line_options += ("enabled",)
+    models = _list_models(facts, version, cookie=cookie) if facts else {}
+    usual = models.get(template) or _make_model(facts, template, version, cookie=cookie)
+    follows_dns = facts is not None and facts.uses_resolver(template) and not is_ip(_get_host(facts, template))
     refusal = _check_algorithm(backend_row.get("algo", ""), facts)
     return Backend(
         name=name,
@@ -56,13 +57,41 @@ def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, ProxyConf
         refuses_weights=refusal,
         all_backups=facts is not None and facts.uses_all_backups,
         agents="agent-check" in options.arguments,
-        options=" ".join([*options.arguments, *(with_cookie if supports_cookie(version) else ())]),
-        line=" ".join(["server {server} {address}", *line_options, *with_cookie, "weight {weight}"]),
+        options=usual.options,
+        line=usual.line,
+        closed_line=usual.closed_line,
+        prefers_reload=follows_dns or (cookie and not supports_cookie(version)),
+        models=tuple(model for model in models.values() if (model.options, model.line) != (usual.options, usual.line)),
         host_pattern=_find_host_pattern(facts, template),
         backup_option="backup",
         needs_ip=True,
         notes=tuple(_list_notes(facts, words, options, version, cookie=cookie)),
         missing=tuple(server for server in facts.options_by_server if server not in names) if facts else (),
+    )
+
+
+def _list_models(facts: ProxyConfig, version: str, *, cookie: bool) -> dict[str, ServerModel]:
+    if (version, cookie) not in facts.cached_models:
+        servers = (server for server in facts.options_by_server if server not in facts.template_servers)
+        models = {server: _make_model(facts, server, version, cookie=cookie) for server in servers}
+        facts.cached_models[version, cookie] = models
+    return facts.cached_models[version, cookie]
+
+
+def _make_model(facts: ProxyConfig | None, peer: str, version: str, *, cookie: bool) -> ServerModel:
+    """The line of a peer, with the name, the address and the cookie of a new server."""
+    words = _generalize_options(facts, peer) if facts else ()
+    with_cookie = ("cookie", "{server}") if cookie else ()
+    shared = _make_line_options(peer, words) if facts else ("check",)
+    state = ("enabled",) if facts and facts.may_disable_new_server else ()
+    line = " ".join(["server {server} {address}", *map(quote_word, shared), *state, *with_cookie, "weight {weight}"])
+    is_checked = facts is None or not {"check", "track"}.isdisjoint(parse_options(facts.add_inherited_options(shared)))
+    closed = f"{line} disabled" if is_checked else f"{line} check disabled"  # it is tested before it gets clients
+    return ServerModel(
+        server=peer,
+        options=" ".join([*_make_options(facts, words).arguments, *(with_cookie if supports_cookie(version) else ())]),
+        line=line,
+        closed_line=closed + DISABLED_MARK if facts else "",
     )
 
 

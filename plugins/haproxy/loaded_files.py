@@ -12,6 +12,8 @@ import re
 from collections.abc import Collection, Sequence
 from posixpath import dirname, join, normpath
 
+from msgspec.structs import replace
+
 from console import api
 from plugins._shared.host.mounts import MountView, read_mount_view
 from plugins._shared.host.node_commands import CommandRunner
@@ -37,6 +39,9 @@ class LoadedFiles(api.Immutable, kw_only=True):
     """HAProxy sees a file through a mount of its own, which ends when an editor replaces the file."""
     view: MountView | None = None
     master_pid: int = 0
+    """The process that reads the files."""
+    has_master: bool = False
+    """That is another process than the worker, so a signal reloads HAProxy."""
 
 
 class NextStart:
@@ -69,7 +74,7 @@ class NextStart:
                 found = await self._inspect(self._commands.with_deadline(deadline_s), pid)
             except ProcessListError:
                 found = None
-            self.known_files = found or LoadedFiles(paths=self.known_files.paths)
+            self.known_files = found or replace(self.known_files, has_master=False)
             self._settled_pid = None if self.known_files.obstacle or self.known_files.has_file_mount else pid
         return self.known_files
 
@@ -92,13 +97,13 @@ class NextStart:
         processes = await commands.read_fact(Processes(PROCESS_PATTERN))
         by_pid = {process.pid: process for process in processes}
         workers = sorted((each for each in processes if each.namespace_pid == pid), key=lambda each: each.in_container)
-        found = [await self._translate(commands, by_pid.get(worker.parent_pid, worker)) for worker in workers]
+        found = [await self._translate(commands, worker, by_pid.get(worker.parent_pid, worker)) for worker in workers]
         loading = [files for files in found if files and not files.obstacle]
         if loading:
             return loading[0]
         return found[0] if found and all(found) else None
 
-    async def _translate(self, commands: CommandRunner, master: HostProcess) -> LoadedFiles | None:
+    async def _translate(self, commands: CommandRunner, worker: HostProcess, master: HostProcess) -> LoadedFiles | None:
         """The master process reads the files, and unlike its workers never enters a chroot."""
         named = list_file_arguments(master.arguments)
         if not named or not all(path.startswith("/") for path in named):
@@ -119,7 +124,13 @@ class NextStart:
             obstacle = api.Reason(problem, api.ReasonCode.CONFIGURATION, fix="restart its container")
             return LoadedFiles(paths=tuple(paths), obstacle=obstacle)
         has_file_mount = view is not None and any(map(view.is_mount_point, named))
-        return LoadedFiles(paths=tuple(paths), has_file_mount=has_file_mount, view=view, master_pid=master.pid)
+        return LoadedFiles(
+            paths=tuple(paths),
+            has_file_mount=has_file_mount,
+            view=view,
+            master_pid=master.pid,
+            has_master=master is not worker,
+        )
 
 
 def list_file_arguments(arguments: Sequence[str]) -> list[str]:

@@ -112,7 +112,7 @@ def _has_value(word: str) -> bool:
 
 def select_shared_options(words: Iterable[str]) -> tuple[str, ...]:
     """The parameters to copy to the configuration line of another server in the same backend."""
-    return tuple(word for option in _group_options(words, {}) for word in option)
+    return tuple(word for option in _group_options(words, DNS_OPTIONS, PER_SERVER_OPTIONS) for word in option)
 
 
 @lru_cache(maxsize=256)  # every read of a load balancer asks for each backend
@@ -121,7 +121,7 @@ def to_runtime_options(words: tuple[str, ...]) -> RuntimeOptions:
     kept: list[Sequence[str]] = []
     deferred: dict[str, None] = {}
     unsupported: dict[str, None] = {}
-    for option in _group_options(words, RELOAD_ONLY_OPTIONS | UNSUPPORTED_OPTIONS):
+    for option in _group_options(words, RELOAD_ONLY_OPTIONS | UNSUPPORTED_OPTIONS, PER_SERVER_OPTIONS | DNS_OPTIONS):
         name = option[0]
         if name in NEGATING_OPTIONS:
             kept = [other for other in kept if other[0] != NEGATING_OPTIONS[name]]
@@ -147,9 +147,10 @@ def _list_implied_check_options(words: Sequence[str]) -> list[str]:
     return [name for name in implied if name not in options and f"no-{name}" not in options]
 
 
-def _group_options(words: Iterable[str], value_counts: Mapping[str, int]) -> Iterable[Sequence[str]]:
+def _group_options(
+    words: Iterable[str], value_counts: Mapping[str, int], dropped: Mapping[str, int]
+) -> Iterable[Sequence[str]]:
     """The parameters that servers share, each with its values if their number is known, otherwise word by word."""
-    dropped = PER_SERVER_OPTIONS | DNS_OPTIONS
     rest = iter(words)
     for word in rest:
         values = list(islice(rest, dropped.get(word, value_counts.get(word, 0))))

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from console.api import parse_digits
+from console.api import ServerModel, parse_digits
 
 from .options import find_state, parse_options
 from .sections import OPTION_POSITIONS, Line
@@ -72,6 +72,8 @@ class ProxyConfig(msgspec.Struct):
     lines: list[Line] = []
     """The first line of the section, and all others."""
     lines_by_server: dict[str, list[Line]] = {}
+    cached_models: dict[tuple[str, bool], dict[str, ServerModel]] = {}
+    """What `list_models` has found, for a version of HAProxy with or without cookies; it is asked at every read."""
     has_namesake: bool = False
     """Another section has its name, and a condition that is not understood may choose between them."""
     state_doubt: str | None = None
@@ -148,6 +150,10 @@ class ProxyConfig(msgspec.Struct):
             return None
         match = TIME_PATTERN.fullmatch(parse_options(options).get(option, ""))
         return int(match[1]) * SECONDS_PER_UNIT[match[2] or "ms"] if match else None
+
+    def uses_resolver(self, server: str) -> bool:
+        """Whether its line has `resolvers`, with which HAProxy does not delete it at run time."""
+        return "resolvers" in self.get_effective_server_options(server)
 
     def is_server_disabled(self, server: str) -> bool:
         """Whether it starts in maintenance; the last of `disabled` and `enabled` applies."""

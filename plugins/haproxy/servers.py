@@ -96,7 +96,11 @@ def parse_pool_members(
             dynamic=server not in facts.options_by_server if facts else None,
             written_weight=facts.get_configured_weight(server) if facts else None,
             options=format_options(row, facts, templates[backend], version),
-            refuses_deletion=f"{tracker} tracks its health check (`track`)" if tracker else "",
+            refuses_deletion=_explain_needed_line(server, facts, tracker),
+            is_deleted_by_reload=facts is not None
+            and not is_template
+            and facts.uses_resolver(server)
+            and server in facts.addresses,
             backup=(get_int(row, "bck") or 0) > 0,
             position=position,
             agent=agent,
@@ -107,6 +111,13 @@ def parse_pool_members(
         )
 
     return tuple(make_member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
+
+
+def _explain_needed_line(server: str, facts: ProxyConfig | None, tracker: str | None) -> str:
+    """Why HAProxy deletes a server neither at run time nor with its line alone; empty: it does."""
+    if tracker:
+        return f"{tracker} tracks its health check (`track`)"
+    return "a line `use-server` names it" if facts and server in facts.use_server_targets else ""
 
 
 def add_free_slots(backend: Backend, states: ServerStates, servers: Iterable[PoolMember]) -> Backend:

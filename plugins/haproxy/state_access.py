@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from console import api
+from console.internal_api import report_edit
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, override_output_limit
 from plugins._shared.host.scripts import load_script
@@ -61,6 +62,7 @@ class StateFileAccess:
         if result.status:
             self._sudo_paths.discard(path)
             return f"cannot write {path}: {describe_failure(result)}"
+        report_edit(self._root.host, self._root.change)
         return ""
 
     async def _can_use_sudo(self, path: str, text: str, *, is_closed: bool) -> bool:

@@ -16,6 +16,7 @@ TOKEN_PATTERN = re.compile(
 ESCAPE_SYNTAX = r"""\\(?P<escaped>x[0-9A-Fa-f]{2}|[ \\#'"rnt])"""
 VARIABLE_SYNTAX = r"\$(?:\{(?P<name>\.?\w+)(?P<expand>\[\*\])?(?:-(?P<default>[^}]*))?\}|(?P<short>[A-Za-z_]\w*))"
 SUBSTITUTION_PATTERN = re.compile(rf"{ESCAPE_SYNTAX}|\\(?P<dollar>\$)|{VARIABLE_SYNTAX}")
+QUOTED_PATTERN = re.compile(r"""[\s#'"\\$]""")
 CONTROL_ESCAPES = {"r": "\r", "n": "\n", "t": "\t"}
 
 
@@ -90,6 +91,16 @@ def split_words(line: str, variables: Variables) -> list[str] | None:
             in_word = True
         words[-1] += _expand_token(kind, text, variables)
     return words
+
+
+def quote_word(word: str) -> str:
+    """The word as a line must have it; a variable in it stays one."""
+    if word and not QUOTED_PATTERN.search(word):
+        return word
+    escaped = re.sub(r'["\\]', r"\\\g<0>", word)
+    for letter, character in CONTROL_ESCAPES.items():
+        escaped = escaped.replace(character, f"\\{letter}")
+    return f'"{escaped}"'
 
 
 def find_word_spans(line: str) -> list[tuple[int, int]]:

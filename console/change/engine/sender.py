@@ -1,6 +1,8 @@
 """Sends the operations of a run: the only place from which a change reaches the cluster."""
 
 import asyncio
+import shlex
+from collections.abc import Mapping
 
 from console.base.secrets import describe_error, hide_secrets
 from console.base.values.immutable import Immutable
@@ -11,6 +13,7 @@ from console.change.journal import events
 from console.change.operations.pools.ended_sessions import list_ended_sessions
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation
+from console.ports.file_edits import CommandSender, collect_edited_hosts
 from console.ports.protocols import Refused, Unclear
 
 OPERATION_TIMEOUT_S = 30.0
@@ -84,6 +87,27 @@ class OperationSender:
             raise
 
     async def _apply(self, op: Operation, deadline_s: float) -> SendResult:
+        with collect_edited_hosts() as edited_hosts:
+            answer = await self._send_operation(op, deadline_s)
+        await self._run_after_edit(edited_hosts)
+        return answer
+
+    async def _run_after_edit(self, hosts: Mapping[str, CommandSender]) -> None:
+        """The edit has happened, so a failure of the site's command is only a warning. Raises JournalError."""
+        if not self._cluster.plugins.after_edit:
+            return
+        argv = (*self._cluster.plugins.after_edit, self._run.confirmation.reason)
+        for host, send_command in hosts.items():
+            intent = events.AfterEdit(message=f"run `after_edit` on {host}", command=f"{host}: {shlex.join(argv)}")
+            await self._cluster.record(self._run, intent)
+            try:
+                await send_command(argv)
+            except (Refused, Unclear) as problem:
+                message = hide_secrets(f"`after_edit` has failed: {problem}", self._cluster.secrets)
+                await self._cluster.record(self._run, events.AfterEdit(message=message))
+                await self._run.emit(EventKind.STEP_STARTED, None, f"warning: {message}")
+
+    async def _send_operation(self, op: Operation, deadline_s: float) -> SendResult:
         try:
             async with asyncio.timeout(deadline_s):
                 await op.apply(self._cluster.plugins)

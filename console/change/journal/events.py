@@ -201,6 +201,12 @@ class OperationRepeated(JournalEvent, tag="operation.repeated"):
     command: str = ""
 
 
+class AfterEdit(JournalEvent, tag="edit.command"):
+    """The site's command after an edit is about to run, or has failed."""
+
+    command: str = ""
+
+
 class StepReconciled(ProofEvaluated, tag="step.reconciled"):
     description: str = field(name="does", default="")
     state: str = field(name="found", default="")

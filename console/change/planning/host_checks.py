@@ -13,6 +13,7 @@ from console.cluster.snapshot.questions import (
     LongWritesQuestion,
     MachineQuestion,
     Question,
+    ReloadQuestion,
 )
 
 
@@ -28,6 +29,7 @@ def list_host_inspections(plan: Plan) -> list[Question]:
     if step_down := find_step_down(plan.main_steps):
         questions.append(LongWritesQuestion(step_down.address))
     questions += list_client_questions(plan.main_steps)
+    questions += [ReloadQuestion(name) for step in plan.steps for name in step.op.reloaded_balancers]
     return list(dict.fromkeys(questions))
 
 

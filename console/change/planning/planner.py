@@ -56,6 +56,7 @@ RULES: tuple[Rule, ...] = (
     ended_sessions.warn_of_ended_sessions,
     bypasses.warn_of_bypasses,
     servers.note_kept_connections,
+    servers.note_command_after_edit,
     dependent_clients.warn_of_dependent_clients,
     tagged_reads.warn_of_lost_tags,
     servers.warn_of_failed_server,

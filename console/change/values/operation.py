@@ -95,6 +95,11 @@ class Operation:
         return ()
 
     @property
+    def reloaded_balancers(self) -> tuple[str, ...]:
+        """The load balancers on which it changes a server by an edit and a reload."""
+        return ()
+
+    @property
     def new_admin_state(self) -> Admin | None:
         """The state that it gives a server in its pools, if any."""
         return None

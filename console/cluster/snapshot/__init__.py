@@ -16,6 +16,7 @@ from console.cluster.snapshot.pools import (
     PoolChanges,
     PoolMember,
     SavedState,
+    ServerModel,
     ServerPoolEntries,
     StateOverride,
     UneditableLine,

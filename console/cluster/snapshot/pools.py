@@ -146,6 +146,8 @@ class PoolMember(Immutable, kw_only=True):
     """Its parameters in the load balancer's own syntax, to add it again."""
     refuses_deletion: str = ""
     """Why the load balancer cannot delete it while it runs; empty: it can."""
+    is_deleted_by_reload: bool = False
+    """Only the removal of its line and a reload delete it, although its backend can delete other servers."""
     lost: Admin | None = None
     """The state that it was set to and lost when its load balancer was reloaded."""
     saved: SavedState | None = None
@@ -305,9 +307,20 @@ class StateOverride(Immutable, kw_only=True):
     """False: the file could not be read, so `states` has all that it may overrule."""
 
 
+class ServerModel(Immutable, kw_only=True):
+    """The settings that a new server gets from one peer. The fields are those of `Backend`."""
+
+    max_text_length: ClassVar[int] = WrittenLine.max_text_length
+    server: str
+    options: str
+    line: str
+    closed_line: str
+
+
 class Backend(Immutable, kw_only=True):
     """One backend of one load balancer, and how servers are added to it at run time."""
 
+    max_text_length: ClassVar[int] = WrittenLine.max_text_length
     name: str
     unsupported: Uncompared[Mapping[str, str]] = field(default_factory=dict)
     """Why a capability cannot be used here, by its name; the console adds those that the plugin lacks."""
@@ -336,6 +349,12 @@ class Backend(Immutable, kw_only=True):
     line: str = ""
     """What a server needs in the load balancer's configuration to survive a reload, with `{server}`, `{address}` and
     `{weight}`."""
+    closed_line: str = ""
+    """The same for a server that a reload adds in maintenance; empty: servers are not changed by a reload."""
+    prefers_reload: bool = False
+    """A server that is added at run time lacks a setting until the next reload, and this console can reload."""
+    models: tuple[ServerModel, ...] = ()
+    """The servers whose settings differ from those in `options` and `line`."""
     host_pattern: str = "{server}"
     """The usual host name of a server, for `{host}` in `options` and `line` if its own is not known."""
     needs_ip: bool = False
@@ -361,6 +380,11 @@ class Backend(Immutable, kw_only=True):
     def options_of(self, server: str, host: str = "") -> str:
         """The parameters with which a server of that name is added."""
         return self._insert_names(self.options, server, host)
+
+    def follow_model(self, server: str) -> Backend:
+        """The backend as it adds a server with the settings of that one."""
+        model = next((model for model in self.models if model.server == server), None)
+        return replace(self, options=model.options, line=model.line, closed_line=model.closed_line) if model else self
 
     def line_written(self, server: str) -> WrittenLine | None:
         """The line of that server in the configuration, or None where it has none."""

@@ -16,6 +16,9 @@ class BalancerReloader:
         self._plugins = plugins
 
     def get_service(self, name: str) -> ReloadsService:
+        """A load balancer whose node has no service may be able to reload itself."""
+        if name not in self._plugins.services and isinstance(own := self._plugins.get_balancer(name), ReloadsService):
+            return own
         service = self._plugins.get_service(name)
         if not isinstance(service, ReloadsService):
             raise Refused(f"Cannot reload the service of {name}: {UNSUPPORTED_REASON}; use the runbook balancer-reload")

@@ -128,6 +128,9 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str, *, ma
         raise ClusterFileError("failure domain: expected a short name, such as rack-a")
     defaults = getattr(file.table.roles, role) or NodeSettings()
     settings = _find_shared_settings(file, role, name)
+    checks = [peer.health for peer in nodes if port and role in peer.roles and peer.port == port]
+    if checks and all(check == checks[0] for check in checks):  # the port decides, for example, whether it speaks TLS
+        settings.setdefault("health", checks[0])
     if any(role in node.roles for node in neighbours):  # the service of its role is that of another node there
         settings = {"port": settings.get("port"), "service": {}, "size": {}}
         settings |= dict.fromkeys(("data_path", "log_path", "config_path"), "")

@@ -202,6 +202,8 @@ class PluginInstances(Immutable, kw_only=True):
     """Of the application servers whose files are compared, by node."""
     has_key_files: bool = False
     """The application has an encryption key, which must be the same on all servers."""
+    after_edit: tuple[str, ...] = ()
+    """The command that the site runs on a host after an edit."""
     journal_copies: Mapping[str, JournalCopy] = field(default_factory=dict)
     """By name."""
     probers: tuple[Prober, ...] = ()
@@ -224,6 +226,7 @@ class PluginInstances(Immutable, kw_only=True):
             health=health,
             installation_readers=factory.make_installation_readers(health),
             has_key_files=bool(factory.describe_application(health).get("key_files")),
+            after_edit=table.safety.after_edit,
             health_overrides=factory.make_for_nodes("health"),
             shells=shells,
             host_facts=factory.make_optional("facts", table.facts or ({"plugin": "linux"} if table.shell else None)),

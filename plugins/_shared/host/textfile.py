@@ -16,7 +16,7 @@ from pathlib import PurePosixPath
 from msgspec.structs import replace
 
 from console import api
-from console.internal_api import KEY_MASK
+from console.internal_api import KEY_MASK, report_edit
 from plugins._shared.host import sudo
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
@@ -202,6 +202,7 @@ class TextFile(api.Immutable):
             raise api.Refused(f"cannot write {target} on {self.host}: {describe_failure(result)}")
         if result.status:
             raise api.Unclear(f"{unconfirmed}: {describe_failure(result)}")
+        report_edit(self.host, self.commands.with_deadline(OVERWRITE_TIMEOUT_S).change)
 
     async def _write(self, new: str, before: str, after: str) -> None:
         """If a key is masked, only the changed part is sent, and the host copies the rest. Raises Refused."""

@@ -63,7 +63,7 @@ def test_what_is_one_servers_own_or_only_for_the_configuration_is_not_taken_over
 
 def test_the_line_for_the_configuration_leaves_the_defaults_to_it() -> None:
     line = web().line_of("app4", "10.0.0.4:80", 100)
-    assert line == "server app4 10.0.0.4:80 maxconn 50 cookie app4 weight 100"
+    assert line == "server app4 10.0.0.4:80 maxconn 50 init-addr last,libc cookie app4 weight 100"
 
 
 def test_servers_that_only_the_configuration_has_are_missing() -> None:

@@ -1,17 +1,19 @@
 """With a real HAProxy: a plan is safe only if all that the next start reads keeps its change."""
 
+import csv
 from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
 from console.change.operations.pools.persist_option import LASTING_CHECK_NAME
 from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.session import Session
-from tests.change.engine.runs import finished, start_as_person
+from tests.change.engine.runs import confirm_as_person, finished, start_as_person
 from tests.change.memory_session import open_cluster_file
 from tests.live.haproxy import make_haproxy_command, send_command
 from tests.live.sites.processes import free_ports, run_process, short_folder, until
@@ -84,9 +86,9 @@ class Site:
         async with open_cluster_file(self.folder, text) as session:
             yield session
 
-    async def run(self, action: str, target: str) -> Plan:
-        async with self.open_console() as session:
-            run = await start_as_person(session, action, target)
+    async def run(self, action: str, target: str, settings: str = "", **parameters: int | str) -> Plan:
+        async with self.open_console(settings) as session:
+            run = await start_as_person(session, action, target, **parameters)
             assert await finished(run) is Outcome.DONE
             return run.plan
 
@@ -173,3 +175,75 @@ async def test_a_file_that_the_process_does_not_load_is_not_edited(site: Site) -
     site.command = make_haproxy_command(loaded, "-W")
     site.restart()
     assert "HAProxy does not load" in find_warning(await site.run("maint", "app2")).actual
+
+
+def with_setting(setting: str) -> str:
+    return HEAD + SERVERS.replace("backend app\n", f"backend app\n    {setting}\n")
+
+
+@pytest.mark.parametrize("setting", ["balance source", "balance static-rr"])
+async def test_a_server_joins_and_leaves_by_a_reload_where_no_command_can(site: Site, setting: str) -> None:
+    site.write(with_setting(setting))
+    original = site.config.read_text()
+    site.restart()
+    await site.run("maint", "app1")
+    added = await site.run("add-server", "app4", hold=1)
+    assert "with a reload of lb1" in added.steps[0].description
+    assert [site.read_status(name) for name in ("app1", "app4")] == ["MAINT", "UP"]
+    site.restart()
+    await site.run("set-weight", "app4", weight=3)
+    assert "weight 3\n" in site.config.read_text()
+    await site.run("remove-server", "app4")
+    assert site.read_status("app4") == "absent"
+    await site.run("ready", "app1")
+    assert site.config.read_text() == original
+
+
+async def test_a_server_with_a_resolver_leaves_by_a_reload(site: Site) -> None:
+    resolvers = "resolvers dns\n    nameserver local 127.0.0.1:9\n"
+    site.write(with_setting("default-server resolvers dns") + resolvers)
+    site.restart()
+    await site.run("remove-server", "app3")
+    assert site.read_status("app3") == "absent"
+
+
+async def test_a_new_server_has_its_cookie_and_the_settings_of_its_model_at_once(site: Site) -> None:
+    text = with_setting("cookie SERVER insert").replace("{1}\n", "{1} cookie two maxconn 7 slowstart 1s\n")
+    site.write(text)
+    site.restart()
+    await site.run("add-server", "app4", hold=1, like="app2")
+    assert "maxconn 7 slowstart 1s cookie app4" in site.config.read_text()
+    rows = csv.DictReader(send_command(site.folder / "admin", "show stat").splitlines())
+    assert [(row["cookie"], row["slim"]) for row in rows if row["svname"] == "app4"] == [("app4", "7")]
+
+
+async def test_a_reload_for_a_new_server_must_not_end_a_drain(site: Site) -> None:
+    site.write(with_setting("balance source"))
+    site.restart()
+    send_command(site.folder / "admin", "set server app/app1 state drain")
+    async with site.open_console() as session:
+        await session.refresh_for_plan("add-server", "app4")
+        [refusal] = (await session.wait_for_plan("add-server", "app4", {})).blocking_checks
+    assert (refusal.name, refusal.actual) == ("servers that the reload of lb1 puts back into service", "app1")
+
+
+async def test_the_only_server_of_a_side_backend_is_drained_with_a_typed_name(site: Site) -> None:
+    site.write(HEAD + SERVERS + "backend admin\n    server app1 {0}\n")
+    site.restart()
+    plan = await site.run("drain", "app1")
+    assert plan.impact.grade is not SafetyGrade.SAFE
+    assert "none in admin, which stops serving" in [check.actual for check in plan.checks]
+
+
+async def test_the_command_of_the_site_gets_the_reason_after_an_edit(site: Site) -> None:
+    site.write(HEAD + SERVERS)
+    site.restart()
+    log = site.folder / "commits"
+    safety = f'[safety]\nafter_edit = ["sh", "-c", \'echo "$0" $(grep -c disabled {site.config}) >>{log}\']\n'
+    async with site.open_console(safety) as session:
+        await session.refresh_for_plan("maint", "app2")
+        plan = await session.wait_for_plan("maint", "app2", {})
+        confirmation = replace(confirm_as_person(session, plan), reason="new kernel; $HOME")
+        assert await finished(session.start(plan, confirmation)) is Outcome.DONE
+    assert log.read_text() == "new kernel; $HOME 1\n"
+    assert any("runs on its host" in note for note in plan.notes)

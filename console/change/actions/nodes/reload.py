@@ -17,6 +17,12 @@ from console.change.operations.balancers.failover import can_hand_over_addresses
 from console.change.operations.balancers.operations import ReloadBalancer, RestorePools, get_worker_id
 from console.change.operations.balancers.pool_state import list_disabled_servers, make_balancer_view
 from console.change.operations.balancers.proofs import BalancerReloaded
+from console.change.operations.balancers.reload_checks import (
+    check_configuration,
+    check_loaded_changes,
+    check_state_file,
+    list_reload_risks,
+)
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer
 from console.change.values.action import Action, ParameterValue
@@ -27,7 +33,6 @@ from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import ReloadQuestion
-from console.cluster.views import BalancerView
 
 RELOAD_TIMEOUT_S = 45.0
 MAX_TRIAL_AGE_S = 3600
@@ -52,25 +57,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     summary = "no connection is closed at once" if view.facts.reload_limit else "no connection is closed"
     plan = Plan(
         title=f"Reload {target}",
-        checks=(
-            *_check_reload(snapshot, target),
-            *_check_resets(view),
-            *_check_state_file(view),
-            *_check_overrides(view),
-        ),
+        checks=(*_check_reload(snapshot, target), *check_loaded_changes(view)),
         steps=(step, *handover.make_pool_restore_steps(restore)),
         reassurance=summary,
     )
     plan = add_detour(snapshot, _protect_closed_servers(snapshot, plan, restore), target)
-    if taken_out := [entry.server for entry in view.servers if entry.serving and entry.is_saved_out_of_service]:
-        plan = plan.add_risk(RiskKind.CLIENT_HARM, f"its state file takes {join_names(taken_out)} out of service")
-    if (resets := _describe_resets(view)) and any(entry.fault or entry.check is Health.DOWN for entry in view.servers):
-        plan = plan.add_risk(RiskKind.CLIENT_HARM, f"a server fails, and {resets}")
-    if reverted := set(_list_reverted_changes(snapshot, view)):
-        plan = plan.add_risk(RiskKind.WEAKNESS, f"it reverts {join_names(reverted)}")
+    risks = (*plan.risks, *list_reload_risks(snapshot, view))
     state = (f"{target} out of service", join_names(map(str, restore.disabled_servers)))
     notes = (*_advise_standby_first(snapshot, target), *plan.notes)
-    return replace(plan, state_fingerprint=(*plan.state_fingerprint, state), notes=notes)
+    return replace(plan, state_fingerprint=(*plan.state_fingerprint, state), notes=notes, risks=risks)
 
 
 def _advise_standby_first(snapshot: Snapshot, name: str) -> Iterator[str]:
@@ -156,28 +151,11 @@ def _list_line_edits(snapshot: Snapshot, restore: RestorePools) -> list[LineEdit
 def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     balancer = find_balancer(snapshot, name)
     return (
-        _check_configuration(snapshot, name),
+        check_configuration(snapshot, name),
         check_service(find_node(snapshot, name), (ServiceState.RUNNING,)),
         # Its state can be unknown just because it has not loaded its files.
         replace(check_health(snapshot, balancer), is_warning_only=balancer.health is Health.UNKNOWN),
     )
-
-
-def _check_configuration(snapshot: Snapshot, name: str) -> Check:
-    inspection = snapshot.get_inspection(ReloadQuestion(name))
-    problem = inspection.problem
-    check = Check(
-        name=f"configuration of {name}",
-        ok=not problem,
-        actual=problem or "valid",
-        expected="can be loaded",
-        fix=f"correct this on {name} first",
-    )
-    if not problem and inspection.stop and (unchecked := inspection.stop.configuration):
-        return replace(
-            check, ok=False, actual=f"not checked: {unchecked.detail}", fix=unchecked.fix, is_warning_only=True
-        )
-    return check
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -194,100 +172,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         expected="as when it was planned",
         fix="roll this run back, and reload again",
     )
-    return *_check_reload(snapshot, plan.target), *_check_state_file(view), unchanged
-
-
-def _check_resets(view: BalancerView) -> Iterator[Check]:
-    """The file decides on servers and weights: an edit of it cannot be told apart from a change at run time."""
-    disabled = _find_disabled_lines(view)
-    serving = [entry for entry in view.servers if entry.serving]
-    kept = {
-        e.backend for e in serving if not e.dynamic and e.written_weight != 0 and (e.backend, e.server) not in disabled
-    }
-    if emptied := {entry.backend for entry in serving} - kept - {pool.name for pool in view.pools if pool.missing}:
-        value = f"none in {join_names(emptied)}"
-        fix = "add the servers that are in service to the configuration"
-        yield Check(name="servers in service after the reload", ok=False, actual=value, expected="at least 1", fix=fix)
-    if resets := _describe_resets(view):
-        name = f"changes of the backends of {view.balancer}"
-        yield Check(name=name, ok=False, actual=resets, expected="none", is_warning_only=True)
-
-
-def _describe_resets(view: BalancerView) -> str:
-    """Empty if the file and the running process agree."""
-    weighted = (entry for entry in view.servers if entry.weight and entry.written_weight not in (None, entry.weight))
-    ready = (entry for entry in view.servers if entry.admin is Admin.READY)
-    disabled = _find_disabled_lines(view)
-    changes = [
-        *(f"disables {entry.server}" for entry in ready if (entry.backend, entry.server) in disabled),
-        *(f"removes {entry.server}" for entry in view.servers if entry.dynamic),
-        *(f"adds {server}" for pool in view.pools for server in pool.missing),
-        *(f"gives {entry.server} weight {entry.written_weight}" for entry in weighted),
-    ]
-    return f"the configuration {join_names(changes)}" if changes else ""
-
-
-def _list_reverted_changes(snapshot: Snapshot, view: BalancerView) -> Iterator[str]:
-    """The resets that are no edit of the file: the team has made these changes, and they were not written."""
-    changes = snapshot.pool_changes
-    for server in snapshot.app_servers:
-        for entry in (entry for entry in server.known_pool_entries if entry.balancer == view.balancer):
-            backend = snapshot.find_backend(entry.balancer, entry.backend)
-            line = backend.line_written(entry.server) if backend else None
-            if entry.dynamic and server.name in changes.added:
-                yield f"the addition of {server.name}"
-            elif entry.admin is Admin.READY and line and line.is_disabled_by_console:
-                yield f"the return of {server.name}"
-    yield from (f"the removal of {name}" for pool in view.pools for name in pool.missing if name in changes.removed)
-
-
-def _find_disabled_lines(view: BalancerView) -> set[tuple[str, str]]:
-    return {(pool.name, line.server) for pool in view.pools for line in pool.written if line.is_disabled}
-
-
-def _check_state_file(view: BalancerView) -> Iterator[Check]:
-    """A reload must not take a server out because of an old saved state. The site may still save its own file."""
-    outdated = [entry for entry in view.servers if entry.serving and entry.differs_from_saved]
-    if not outdated:
-        return
-    is_own = any(entry.is_saved_out_of_service for entry in outdated)
-    kept = {e.backend for e in view.servers if e.serving and not e.dynamic and not e.is_saved_out_of_service}
-    servers = join_names(entry.server for entry in outdated)
-    yield Check(
-        name=f"state file of {view.balancer}",
-        ok=False,
-        actual=f"takes {servers} out of service",
-        expected="has the running states",
-        fix=f"run `ready` for {servers} first" if is_own else "save the running states in it first",
-        is_warning_only=all(entry.backend in kept for entry in outdated),
-    )
-
-
-def _check_overrides(view: BalancerView) -> Iterator[Check]:
-    """An edit that a state file overrules is not loaded, although the reload succeeds."""
-    disabled = _find_disabled_lines(view)
-    weights = {(entry.backend, entry.server): entry.written_weight for entry in view.servers}
-    overruled: dict[str, list[str]] = {}
-    for pool in view.pools:
-        for override in (override for override in pool.overrides if override.is_read):
-            key = pool.name, override.server
-            applies_by_setting = {
-                f"port {override.port}": override.port is not None,
-                f"weight {override.weight}": override.weight is not None and override.weight == weights.get(key),
-                "`disabled`": Admin.MAINT in override.states and key in disabled,
-            }
-            for setting in (setting for setting, applies in applies_by_setting.items() if applies):
-                overruled.setdefault(override.path, []).append(f"{setting} of {override.server}")
-    for path, settings in overruled.items():
-        yield Check(
-            name=f"settings that a state file overrules on {view.balancer}",
-            ok=False,
-            actual=f"{join_names(settings)}, by {path}",
-            expected="none",
-            fix="set them at run time first, and save the states again",
-            is_warning_only=True,
-            is_harm=True,
-        )
+    return *_check_reload(snapshot, plan.target), *check_state_file(view), unchanged
 
 
 def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:

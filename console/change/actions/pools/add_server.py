@@ -1,4 +1,4 @@
-"""add-server: add an application server to every backend, test it without traffic, then raise its weight in steps."""
+"""add-server: add a server to the backends of its peers, test it without traffic, then raise its weight."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -11,7 +11,7 @@ from console.base.values.address import is_ip, join_address, split
 from console.base.values.duration import Duration
 from console.base.values.reason import Reason, ReasonCode
 from console.base.values.text import format_name_suggestion, join_names
-from console.change.actions.pools import persist, ramp
+from console.change.actions.pools import persist, ramp, reloads
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_balancers, check_health
 from console.change.actions.pools.down_balancers import skip_down_balancers
@@ -19,15 +19,19 @@ from console.change.actions.pools.model_server import (
     check_equal_settings,
     copy_settings,
     find_model,
+    find_modelled_backend,
     list_lost_backup_risks,
 )
+from console.change.actions.pools.peers import list_peer_backends
 from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.actions.preparation import begin_with_preparation, make_preparation_steps
 from console.change.operations.nodes.preparation import restarts_new_node
 from console.change.operations.nodes.prepare_option import PREPARE_PARAMETER, select_resume_parameters
 from console.change.operations.pools.abilities import check_capabilities, check_drains_are_kept
+from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec, to_backend_server
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER, must_last
+from console.change.operations.pools.reload_operations import EditAndReload
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold
@@ -40,7 +44,7 @@ LIKE_PARAMETER = Parameter(
     name="like",
     value_type=str,
     default="",
-    description="Use the backends, ports, weights and backup flags of this server",
+    description="Use the backends, ports, weights and settings of this server",
     is_rare=True,
     omit_default_from_plan=True,
 )
@@ -69,7 +73,11 @@ PARAMETERS = (
 
 
 def _format_server_line(
-    snapshot: Snapshot, entries: tuple[ServerSpec, ...], configured: WrittenLine | None, location: BackendServer
+    snapshot: Snapshot,
+    model: AppServer | None,
+    entries: tuple[ServerSpec, ...],
+    configured: WrittenLine | None,
+    location: BackendServer,
 ) -> str | None:
     """A new line in the format of the load balancer, or the one that it still has; None if unknown."""
     [entry] = [entry for entry in entries if entry.location == location]
@@ -77,8 +85,27 @@ def _format_server_line(
         return configured.line if configured.is_disabled_by_hand else configured.ready
     if configured:
         return configured.format_with_weight(entry.weight)
-    backend = snapshot.find_backend(location.balancer, location.backend)
-    return _format_new_line(snapshot, backend, entry) if backend else None
+    backend = find_modelled_backend(snapshot, model, entry)
+    return _format_new_line(snapshot, backend, entry) if backend.line else None
+
+
+def _plan_reloads(
+    snapshot: Snapshot,
+    model: AppServer | None,
+    entries: tuple[ServerSpec, ...],
+    parameters: Mapping[str, ParameterValue],
+) -> tuple[EditAndReload, ...]:
+    """The disabled lines, for the load balancers that get the server by a reload."""
+    backends = {entry.location: find_modelled_backend(snapshot, model, entry) for entry in entries}
+    needs_reload = {location: bool(each.refuses_servers) or each.prefers_reload for location, each in backends.items()}
+    reloaded = reloads.choose_reloaded_balancers(snapshot, needs_reload, parameters)
+    edits = []
+    for entry in (each for each in ramp.set_first_weights(snapshot, entries) if each.location.balancer in reloaded):
+        backend = backends[entry.location]
+        line = backend.line_written(entry.location.server)
+        closed = _format_new_line(snapshot, replace(backend, line=backend.closed_line), entry)
+        edits.append(LineEdit(entry.location, line.line if line else None, closed))
+    return reloads.group_edits(edits)
 
 
 def _format_new_line(snapshot: Snapshot, backend: Backend, entry: ServerSpec) -> str:
@@ -88,7 +115,10 @@ def _format_new_line(snapshot: Snapshot, backend: Backend, entry: ServerSpec) ->
     has_names = any(peer.host_name for peer in _list_peers(snapshot, location.balancer, location.backend))
     address = join_address(host, split(entry.address)[1]) if host and has_names else entry.address
     line = backend.line_of(location.server, address, entry.weight, host)
-    return f"{line} {backend.backup_option}" if _is_backup(snapshot, entry) else line
+    if not _is_backup(snapshot, entry):
+        return line
+    settings, mark, comment = line.rpartition(" # ") if backend.line == backend.closed_line else (line, "", "")
+    return f"{settings} {backend.backup_option}{mark}{comment}"
 
 
 def _is_backup(snapshot: Snapshot, entry: ServerSpec) -> bool:
@@ -131,6 +161,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     locations = [entry.location for entry in entries]
     lasting = (*entries, *_list_temporary_entries(snapshot, server)) if entries else ()
     written = [entry.location for entry in lasting] if must_last(snapshot, parameters) else locations
+    by_reload = _plan_reloads(snapshot, model, entries, parameters)
+    reloaded = {reload.balancer for reload in by_reload}
+    at_run_time = tuple(entry for entry in entries if entry.location.balancer not in reloaded)
+    hold_s = float(parameters["hold"])
     preparation = make_preparation_steps(snapshot, target, "app", parameters)
     plan = Plan(
         title=f"Add {target} to the backends",
@@ -143,20 +177,25 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *check_balancers(snapshot),
             *check_drains_are_kept(snapshot, target, {location.balancer for location in locations}),
             *_check_lines(snapshot, written),
+            *reloads.check_reloads(snapshot, by_reload),
         ),
-        steps=ramp.make_ramp_up_steps(snapshot, target, entries, float(parameters["hold"]), like) if entries else (),
+        steps=ramp.make_ramp_up_steps(snapshot, target, entries, hold_s, like, by_reload) if entries else (),
         state_fingerprint=(
             *pool.make_state_fingerprint(server),
             *((str(entry.location), "absent") for entry in entries),
             *((f"{balancer.name} process", str(balancer.process_id)) for balancer in snapshot.balancers),
         ),
-        notes=(*_list_backend_notes(snapshot, entries), *ramp.list_plan_notes(snapshot, entries)),
+        notes=(*_list_backend_notes(snapshot, at_run_time), *ramp.list_plan_notes(snapshot, entries)),
         hold=PlannedHold(admin_state=Admin.READY),
+        risks=(
+            *(list_lost_backup_risks(snapshot, model, entries) if model else ()),
+            *reloads.list_risks(snapshot, by_reload),
+        ),
     )
-    if model:
-        plan = replace(plan, risks=tuple(list_lost_backup_risks(snapshot, model, entries)))
     plan = begin_with_preparation(plan, target, preparation)
-    return persist.persist_lines(plan, snapshot, written, parameters, partial(_format_server_line, snapshot, lasting))
+    format_line = partial(_format_server_line, snapshot, model, lasting)
+    loaded = [edit for reload in by_reload for edit in reload.edits]
+    return persist.persist_lines(plan, snapshot, written, parameters, format_line, loaded=loaded)
 
 
 def _list_temporary_entries(snapshot: Snapshot, server: AppServer) -> Iterator[ServerSpec]:
@@ -197,16 +236,14 @@ def _check_existing_entries(server: AppServer, entries: tuple[ServerSpec, ...]) 
 def list_backends_without_server(
     snapshot: Snapshot, name: str, model: AppServer | None = None
 ) -> list[tuple[str, str]]:
-    """The (balancer, backend) pairs that have other servers of the cluster file, but not this one.
-
-    With a model, only the backends that have the model on any load balancer.
-    """
+    """The (balancer, backend) pairs of its peers, or of the model, that lack this server. Raises PlanError."""
+    known = (each for each in (*snapshot.app_servers, *snapshot.spare_servers) if each.name == name)
+    server = next(known, AppServer(name=name, address=""))
     nodes = {node.name for node in snapshot.nodes}
-    backends = {(e.balancer, e.backend) for s in snapshot.app_servers if s.name in nodes for e in s.entries}
-    if model:
-        backends = {pair for pair in backends if any(entry.backend == pair[1] for entry in model.known_pool_entries)}
-    server = snapshot.find_app_server(name)
-    return sorted(backends - {(e.balancer, e.backend) for e in (server.entries if server else ())})
+    names = {entry.backend for entry in model.known_pool_entries} if model else list_peer_backends(snapshot, server)
+    entries = (entry for each in snapshot.app_servers if each.name in nodes for entry in each.entries)
+    backends = {(entry.balancer, entry.backend) for entry in entries if entry.backend in names}
+    return sorted(backends - {(entry.balancer, entry.backend) for entry in server.entries})
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -240,7 +277,13 @@ def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     """Every spare server, and every server that is missing in a backend."""
     servers = (*snapshot.spare_servers, *snapshot.app_servers)
     nodes = {node.name for node in snapshot.nodes}
-    return tuple(s.name for s in servers if s.name in nodes and list_backends_without_server(snapshot, s.name))
+    has_pools = any(server.entries for server in servers if server.name in nodes)
+    candidates = (server for server in servers if server.name in nodes and has_pools)
+    return tuple(each.name for each in candidates if _may_join(snapshot, each))
+
+
+def _may_join(snapshot: Snapshot, server: AppServer) -> bool:
+    return not server.entries or bool(list_backends_without_server(snapshot, server.name))
 
 
 def _find_candidate(snapshot: Snapshot, name: str) -> AppServer:
@@ -265,9 +308,11 @@ def _make_entries(
             location=BackendServer(name, backend, server.name),
             address=_resolve_address(snapshot, server, name, backend),
             weight=pool.find_median_weight(snapshot, name, backend, server.name),
-            options=config.options_of(server.name, _find_host_name(snapshot, server.name)) if config else "",
+            options="",
             has_health_check=config is None or config.checks,
         )
+        modelled = find_modelled_backend(snapshot, model, entry)
+        entry = replace(entry, options=modelled.options_of(server.name, _find_host_name(snapshot, server.name)))
         if model:
             entry = copy_settings(snapshot, model, server, entry)
         entries.append(replace(entry, weight=weight or entry.weight))
@@ -312,7 +357,7 @@ def _check_missing(server: AppServer, entries: tuple[ServerSpec, ...]) -> Check:
     if not server.entries:
         fix = "a load balancer must have a backend with a server of the cluster file; see `watchkeeper config test`"
     elif server.admin_states == {Admin.READY}:
-        fix = "choose another server"
+        fix = "choose another server, or name a server of the further backend with `--like`"
     else:
         fix = f"to put it back into service, run `ready {server.name}`"
     return Check(name=f"backends without {server.name}", ok=bool(entries), actual=value, expected="at least 1", fix=fix)
@@ -327,7 +372,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
 UNMANAGED_FIX = "ask the owner of the load balancer to add {}, then list it in the cluster file without `spare`"
 ACTION = Action(
     name="add-server",
-    description="Add a spare application server to every backend, and raise its weight while no request fails",
+    description="Add a spare server to the backends of its peers, and raise its weight while no request fails",
     tier="app",
     effect=Effect.ADD,
     new_node_role="app",

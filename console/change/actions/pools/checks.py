@@ -130,8 +130,10 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
         f"{s.name} gets no clients" for pool in pools.values() for s, _ in pool if s is not server and s.has_no_clients
     }
     # If all servers fail or are saturated, one must be the first to be repaired; the plan is then unsafe.
+    sides = _list_side_backends(server, pools)
     is_possible = all(
-        any(is_fresh(s.age_s) for s in others[key])
+        key in sides
+        or any(is_fresh(s.age_s) for s in others[key])
         or (len(pool) > 1 and any(s is server for s, _ in pool))
         or _can_backups_take_over(snapshot, key, [pair for pair in pools[key] if pair[0] is not server])
         for key, pool in impaired.items()
@@ -141,6 +143,9 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
     unread = fewest is None and any(not pool.known for pool in server.entries)
     value = f"not needed, {server.name} is not in service" if fewest is None else str(fewest)
     value = backups or value + (f" (not counted: {join_names(ignored)})" if ignored else "")
+    if sides:
+        names = {backend for _, backend in sides}
+        value = f"none in {join_names(names)}, which {inflect(len(names), 'stops', 'stop')} serving"
     lacking = (pools[key] for key, serving in others.items() if not any(is_fresh(s.age_s) for s in serving))
     candidates = [(other, entry) for pool in lacking for other, entry in pool if other is not server]
     return Check(
@@ -151,6 +156,13 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
         expected="at least 1",
         fix=NO_BALANCER_FIX if unread else suggest_more_capacity(snapshot, candidates),
     )
+
+
+def _list_side_backends(server: AppServer, pools: dict[BackendKey, list[ServerEntry]]) -> set[BackendKey]:
+    """The backends that have no other server, if it also has a backend with peers. It could never be patched."""
+    alone = {key for key, pool in pools.items() if all(other is server for other, _ in pool)}
+    with_peers = {balancer for balancer, _ in pools.keys() - alone}
+    return {key for key in alone if key[0] in with_peers}
 
 
 def _can_backups_take_over(snapshot: Snapshot, key: BackendKey, others: list[ServerEntry]) -> bool:

@@ -34,6 +34,19 @@ def copy_settings(snapshot: Snapshot, model: AppServer, server: AppServer, entry
     return replace(entry, weight=weight or entry.weight)
 
 
+def find_modelled_backend(snapshot: Snapshot, model: AppServer | None, entry: ServerSpec) -> Backend:
+    """The backend with the settings of the model. Without one, with those of a peer on the same port, if any differ."""
+    backend = _find_backend(snapshot, entry)
+    if model:
+        return backend.follow_model(_list_originals(model, entry.location)[0].server)
+    place = entry.location.balancer, entry.location.backend
+    peers = (
+        peer for server in snapshot.app_servers for peer in server.entries if (peer.balancer, peer.backend) == place
+    )
+    same_port = [peer for peer in peers if not peer.backup and split(peer.address)[1] == split(entry.address)[1]]
+    return backend.follow_model(min(same_port, key=lambda peer: peer.position).server) if same_port else backend
+
+
 def check_equal_settings(snapshot: Snapshot, model: AppServer, entries: Sequence[ServerSpec]) -> Iterator[Check]:
     differences = dict.fromkeys(
         f"in {entry.location.backend}, {difference}"
@@ -69,7 +82,9 @@ def _list_differences(snapshot: Snapshot, model: AppServer, entry: ServerSpec) -
         yield "it is no backup, and gets clients at once"
     elif original.backup and not backend.all_backups and _has_later_backup(snapshot, original):
         yield "it is the last backup to take over"
-    usual = backend.options_of(original.server, original.host_name or split(model.address)[0])
+    usual = backend.follow_model(original.server).options_of(
+        original.server, original.host_name or split(model.address)[0]
+    )
     if set(original.options.split()) - {*usual.split(), *entry.options.split()}:
         yield f"it gets `{entry.options}` instead of `{original.options}`"
 

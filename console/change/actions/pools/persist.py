@@ -88,7 +88,7 @@ def persist_withdrawal(plan: Plan, snapshot: Snapshot, server: AppServer, admin:
             obstacles.append(Obstacle(location.balancer, "it stores no drain", "leave out `--sticky keep`"))
         elif overruled := _find_override(backend, location.balancer, location.server, Admin.MAINT):
             obstacles.append(overruled)
-        elif not _explain_unwritable(backend, location.server) and not backend.line_written(location.server):
+        elif not explain_unwritable(backend, location.server) and not backend.line_written(location.server):
             problem = f"its configuration has no line for {location.server}"
             obstacles.append(Obstacle(location.balancer, problem, "add that line"))
     if edits:
@@ -138,8 +138,12 @@ def persist_lines(
     parameters: Parameters,
     edit: ServerLineEditor,
     weights: Mapping[BackendServer, int] | None = None,
+    loaded: Sequence[LineEdit] = (),
 ) -> Plan:
-    """The plan after which a reload keeps a weight, an added server or a removal. No state file has these."""
+    """The plan after which a reload keeps a weight, an added server or a removal. No state file has these.
+
+    `loaded` are the edits that an earlier step has made for a reload.
+    """
     if not must_last(snapshot, parameters):
         return plan
     edits, obstacles = _plan_edits(snapshot, locations, edit)
@@ -151,6 +155,9 @@ def persist_lines(
     for added in (each.location for each in edits if each.before is None):
         overruled = _find_override(_find_backend(snapshot, added), added.balancer, added.server, Admin.READY)
         obstacles += [overruled] if overruled else []
+    written = {each.location: each.after for each in loaded}
+    edits = [replace(each, before=written.get(each.location, each.before)) for each in edits]
+    edits = [each for each in edits if each.before != each.after]
     if edits:
         step = make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits)
         plan = replace(plan, steps=(*plan.steps, step))
@@ -207,14 +214,15 @@ def _plan_edits(
         change = LineEdit(location, line.line if line else None, edit(line, location))
         if backend.lasts or (line and change.before == change.after):
             continue
-        if reason := _explain_unwritable(backend, location.server):
+        if reason := explain_unwritable(backend, location.server):
             obstacles.append(Obstacle.from_reason(location.balancer, reason))
         elif change.before != change.after:
             edits.append(change)
     return edits, obstacles
 
 
-def _explain_unwritable(backend: Backend, server: str) -> str:
+def explain_unwritable(backend: Backend, server: str) -> str:
+    """Why the line of a server cannot be written; empty: it can."""
     uneditable = backend.find_uneditable_line(server)
     return uneditable.reason if uneditable else backend.refuses_lines
 

@@ -2,6 +2,8 @@
 
 from msgspec.structs import replace
 
+from console.base.values.text import join_names
+from console.change.actions.pools.reloads import RELOAD_TIMEOUT_S, describe_reloads, invert
 from console.change.actions.pools.servers import make_admin_state_step
 from console.change.operations.pools.abilities import can_drain
 from console.change.operations.pools.join_proofs import (
@@ -19,6 +21,7 @@ from console.change.operations.pools.operations import (
     SetWeights,
 )
 from console.change.operations.pools.proofs import HasAdminState, format_backends
+from console.change.operations.pools.reload_operations import AddServersByReload, DeleteServersByReload, EditAndReload
 from console.change.values.operation import Operation
 from console.change.values.plan import Step
 from console.cluster.snapshot import Admin, Snapshot
@@ -34,16 +37,21 @@ ServerWeights = tuple[tuple[BackendServer, int], ...]
 
 
 def make_ramp_up_steps(
-    snapshot: Snapshot, name: str, entries: tuple[ServerSpec, ...], hold_s: float, model: str = ""
+    snapshot: Snapshot,
+    name: str,
+    entries: tuple[ServerSpec, ...],
+    hold_s: float,
+    model: str,
+    reloads: tuple[EditAndReload, ...],
 ) -> tuple[Step, ...]:
     """Add it in maintenance, check it in drain, make it ready at the first weight, then raise the weight."""
     locations = tuple(entry.location for entry in entries)
     # Without drain there is no state between maintenance and traffic.
     drainable = tuple(location for location in locations if can_drain(snapshot, location))
-    backends = f"the backends of {model}" if model else "every backend without it"
+    backends = f"the backends of {model}" if model else _describe_backends(snapshot, name, locations)
     agents = _list_agent_entries(snapshot, entries)
-    first, *further = _compute_ramp(entries, agents)
-    joining = tuple(replace(entry, weight=weight) for entry, (_, weight) in zip(entries, first, strict=True))
+    first, *further = _compute_ramp(snapshot, entries)
+    joining = set_first_weights(snapshot, entries)
     ready = tuple((location, Admin.READY) for location in locations)
     disabled = tuple((location, Admin.DRAIN if location in drainable else Admin.MAINT) for location in locations)
 
@@ -60,19 +68,40 @@ def make_ramp_up_steps(
             stable_for_s=hold_s,
         )
 
+    addition = Step(
+        description=f"add {name} in maintenance to {backends}{describe_reloads(reloads)}",
+        op=AddServers(joining),
+        proof=ServerPresent(joining),
+        undo=DeleteServers(locations),
+        undo_note=f"delete {name} from these backends",
+        undo_proof=ServerDeleted(locations),
+    )
+    if reloads:
+        addition = replace(
+            addition,
+            op=AddServersByReload(joining, reloads=reloads),
+            undo=DeleteServersByReload(locations, invert(reloads)),
+            timeout_s=RELOAD_TIMEOUT_S * len(reloads),
+        )
     return (
-        Step(
-            description=f"add {name} in maintenance to {backends}",
-            op=AddServers(joining),
-            proof=ServerPresent(joining),
-            undo=DeleteServers(locations),
-            undo_note=f"delete {name} from these backends",
-            undo_proof=ServerDeleted(locations),
-        ),
+        addition,
         *((_make_trial_step(name, drainable),) if drainable else ()),
         make_step(f"make {name} ready at", SetAdminState(ready), first),
         *(make_step(f"raise {name} to", SetWeights(weights), weights) for weights in further),
     )
+
+
+def set_first_weights(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[ServerSpec, ...]:
+    """The entries as they are added."""
+    first = _compute_ramp(snapshot, entries)[0]
+    return tuple(replace(entry, weight=weight) for entry, (_, weight) in zip(entries, first, strict=True))
+
+
+def _describe_backends(snapshot: Snapshot, name: str, locations: tuple[BackendServer, ...]) -> str:
+    joined = {location.backend for location in locations}
+    own = {entry.backend for server in snapshot.app_servers if server.name == name for entry in server.entries}
+    others = {entry.backend for server in snapshot.app_servers for entry in server.entries} - joined - own
+    return join_names(joined) if others else "every backend without it"
 
 
 def _make_trial_step(name: str, entries: tuple[BackendServer, ...]) -> Step:
@@ -90,11 +119,18 @@ def _list_agent_entries(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> 
     return tuple(location for location, pool in pools if pool and pool.agents)
 
 
-def _compute_ramp(entries: tuple[ServerSpec, ...], agents: tuple[BackendServer, ...]) -> list[ServerWeights]:
-    """The rising weights of each step, never 0; the final weight at once where an agent check changes it."""
+def _has_fixed_weights(snapshot: Snapshot, location: BackendServer) -> bool:
+    backend = snapshot.find_backend(location.balancer, location.backend)
+    return backend is not None and bool(backend.closed_line and backend.refuses_weights)
+
+
+def _compute_ramp(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> list[ServerWeights]:
+    """The rising weights of each step, never 0; the final weight at once where it is fixed, or set by an agent."""
+    agents = _list_agent_entries(snapshot, entries)
 
     def scale(entry: ServerSpec, share: float) -> int:
-        return entry.weight if entry.location in agents else max(1, round(share * entry.weight))
+        is_fixed = entry.location in agents or _has_fixed_weights(snapshot, entry.location)
+        return entry.weight if is_fixed else max(1, round(share * entry.weight))
 
     steps = [tuple((entry.location, scale(entry, share)) for entry in entries) for share in WEIGHT_FRACTIONS]
     return [weights for before, weights in zip((None, *steps), steps, strict=False) if weights != before]
@@ -112,6 +148,8 @@ def list_plan_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tupl
     if agents:
         backends = format_backends(agents)
         return (f"It gets its full weight at once on {backends}, because its agent check can change the weight.",)
-    if not entries or len(_compute_ramp(entries, agents)) > 1:
+    if fixed := [entry.location for entry in entries if _has_fixed_weights(snapshot, entry.location)]:
+        return (f"It gets its full weight at once on {format_backends(fixed)}, where only a reload changes weights.",)
+    if not entries or len(_compute_ramp(snapshot, entries)) > 1:
         return ()
     return ("The weight is too small to be raised in steps: the server gets its full weight at once.",)

@@ -4,20 +4,22 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools import drain, persist
+from console.change.actions.pools import drain, persist, reloads
 from console.change.actions.pools import servers as pool
-from console.change.actions.pools.add_server import list_backends_without_server
 from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.peers import list_peer_backends
 from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.operations.pools.abilities import check_drains_are_kept
+from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.operations.pools.operations import AddServers, DeleteServers, ServerSpec, to_backend_server
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER
+from console.change.operations.pools.reload_operations import AddServersByReload, DeleteServersByReload, EditAndReload
 from console.change.operations.pools.session_wait import make_session_wait_step
 from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, ParameterValue, ReverseAction
-from console.change.values.plan import Check, Plan, PlannedHold, Step
-from console.cluster.snapshot import Admin, AppServer, Snapshot
+from console.change.values.plan import Check, Plan, PlanError, PlannedHold, Step
+from console.cluster.snapshot import Admin, AppServer, Backend, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import AddsServers
 
@@ -32,29 +34,54 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     wait = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
     balancers = {entry.balancer for entry in server.entries}
+    by_reload = _plan_reloads(snapshot, server, parameters)
     plan = replace(
         maint_plan,
-        checks=(*maint_plan.checks, *_check_deletable(server), *check_drains_are_kept(snapshot, target, balancers)),
-        steps=(*steps, _make_delete_step(server)) if server.entries else (),
+        checks=(
+            *maint_plan.checks,
+            *_check_deletable(server, by_reload),
+            *check_drains_are_kept(snapshot, target, balancers),
+            *reloads.check_reloads(snapshot, by_reload),
+        ),
+        steps=(*steps, _make_delete_step(server, by_reload)) if server.entries else (),
+        risks=tuple(reloads.list_risks(snapshot, by_reload)),
         state_fingerprint=(*maint_plan.state_fingerprint, *pool.make_weight_fingerprint(server)),
         notes=list_drain_notes(snapshot, server),
         hold=PlannedHold(admin_state=Admin.READY),  # a deleted server needs no hold
     )
     configured = [to_backend_server(entry) for entry in server.entries if not entry.dynamic]
     configured += persist.list_deleted_entries(snapshot, server)
-    return persist.persist_lines(plan, snapshot, configured, parameters, lambda line, _: None)
+    loaded = [edit for reload in by_reload for edit in reload.edits]
+    return persist.persist_lines(plan, snapshot, configured, parameters, lambda line, _: None, loaded=loaded)
 
 
-def _check_deletable(server: AppServer) -> Iterator[Check]:
-    """A failed check for each backend that cannot delete the server at run time."""
+def _plan_reloads(
+    snapshot: Snapshot, server: AppServer, parameters: Mapping[str, ParameterValue]
+) -> tuple[EditAndReload, ...]:
+    """A server without a line needs no edit: the reload drops it."""
+    needs_reload = {}
+    lines = {}
+    for entry in server.entries:
+        backend = snapshot.find_backend(entry.balancer, entry.backend) or Backend(name=entry.backend)
+        location = to_backend_server(entry)
+        needs_reload[location] = entry.is_deleted_by_reload or bool(backend.refuses_servers)
+        lines[location] = backend.line_written(entry.server)
+    reloaded = reloads.choose_reloaded_balancers(snapshot, needs_reload, parameters)
+    edits = (LineEdit(location, line.line if line else None, None) for location, line in lines.items())
+    return reloads.group_edits(edit for edit in edits if edit.location.balancer in reloaded)
+
+
+def _check_deletable(server: AppServer, by_reload: tuple[EditAndReload, ...]) -> Iterator[Check]:
+    """A failed check for each backend that cannot delete the server in the planned way."""
     fix = f"use `maint {server.name}`, remove its configuration lines and reload"
     for entry in server.entries:
-        if entry.refuses_deletion:
+        lacks_reload = entry.is_deleted_by_reload and all(each.balancer != entry.balancer for each in by_reload)
+        if reason := entry.refuses_deletion or ("it follows DNS" if lacks_reload else ""):
             name = f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload"
-            yield Check(name=name, ok=False, actual=f"no: {entry.refuses_deletion}", expected="yes", fix=fix)
+            yield Check(name=name, ok=False, actual=f"no: {reason}", expected="yes", fix=fix)
 
 
-def _make_delete_step(server: AppServer) -> Step:
+def _make_delete_step(server: AppServer, by_reload: tuple[EditAndReload, ...]) -> Step:
     entries = pool.list_backend_entries(server)
     before = tuple(
         ServerSpec(
@@ -66,14 +93,17 @@ def _make_delete_step(server: AppServer) -> Step:
         )
         for entry in server.entries
     )
+    undo = AddServers(before, best_effort=True)
+    if by_reload:
+        undo = AddServersByReload(before, best_effort=True, reloads=reloads.invert(by_reload))
     return Step(
-        description=f"delete {server.name} on every load balancer",
-        op=DeleteServers(entries),
+        description=f"delete {server.name} on every load balancer{reloads.describe_reloads(by_reload)}",
+        op=DeleteServersByReload(entries, by_reload) if by_reload else DeleteServers(entries),
         proof=ServerDeleted(entries),
-        undo=AddServers(before, best_effort=True),
+        undo=undo,
         undo_note=f"add {server.name} again",
         undo_proof=ServerPresent(before),
-        timeout_s=DELETE_TIMEOUT_S,
+        timeout_s=DELETE_TIMEOUT_S + reloads.RELOAD_TIMEOUT_S * len(by_reload),
     )
 
 
@@ -100,9 +130,18 @@ def _check_partly_deleted(server: AppServer, plan: Plan) -> Iterator[Check]:
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
-    # `add-server` adds the server to every pool, also to those that it was not in, and never as a backup.
+    """`add-server` adds a server to the backends of its peers, and never as a backup."""
     server = before.find_app_server(plan.target)
-    if list_backends_without_server(before, plan.target) or (server and any(entry.backup for entry in server.entries)):
+    if server is None or any(entry.backup for entry in server.entries):
+        return None
+    removed = replace(server, entries=())
+    after = replace(before, app_servers=tuple(removed if each is server else each for each in before.app_servers))
+    try:
+        backends = list_peer_backends(after, removed)
+    except PlanError:
+        return None
+    joined = {(e.balancer, e.backend) for each in after.app_servers for e in each.entries if e.backend in backends}
+    if joined != {(entry.balancer, entry.backend) for entry in server.entries}:
         return None
     return ReverseAction(action="add-server", target=plan.target)
 

@@ -2,15 +2,19 @@
 
 from collections.abc import Iterator, Mapping
 
+from msgspec.structs import replace
+
 from console.base.values.text import join_names
-from console.change.actions.pools import persist
+from console.change.actions.pools import persist, reloads
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.unmanaged import require_managed_balancer
+from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer, SetWeights, to_backend_server
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.operations.pools.proofs import HasWeight
+from console.change.operations.pools.reload_operations import EditAndReload, SetWeightsByReload
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
@@ -21,7 +25,7 @@ from console.change.values.action import (
 )
 from console.change.values.plan import Plan, Step
 from console.cluster.findings.pools import join_backend_names
-from console.cluster.snapshot import AppServer, Snapshot, WrittenLine
+from console.cluster.snapshot import AppServer, Backend, Snapshot, WrittenLine
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsWeight
 
@@ -53,17 +57,30 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         weights = {entry: pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in weights}
         label = "that of the other servers"
     after = tuple((entry, weights[entry]) for entry in entries)
+    by_reload = _plan_reloads(snapshot, dict(after), parameters) if before != after else ()
     step = Step(
-        description=f"set the weight of {target} on every load balancer",
+        description=f"set the weight of {target} on every load balancer{reloads.describe_reloads(by_reload)}",
         op=SetWeights(after),
         proof=HasWeight(after),
         undo=SetWeights(before, best_effort=True),
         undo_note="restore the previous weights",
         undo_proof=HasWeight(before),
     )
+    if by_reload:
+        step = replace(
+            step,
+            op=SetWeightsByReload(after, reloads=by_reload),
+            undo=SetWeightsByReload(before, best_effort=True, reloads=reloads.invert(by_reload)),
+            timeout_s=reloads.RELOAD_TIMEOUT_S * len(by_reload),
+        )
     plan = Plan(
         title=f"Set the weight of {target} to {label}",
-        checks=(*check_backends(snapshot, server), *((check_capacity(snapshot, server),) if wanted == 0 else ())),
+        checks=(
+            *check_backends(snapshot, server),
+            *((check_capacity(snapshot, server),) if wanted == 0 else ()),
+            *reloads.check_reloads(snapshot, by_reload),
+        ),
+        risks=tuple(reloads.list_risks(snapshot, by_reload)),
         steps=(step,) if before != after else (),
         state_fingerprint=(*pool.make_state_fingerprint(server), *pool.make_weight_fingerprint(server)),
         notes=tuple(_list_notes(server, weights)),
@@ -74,7 +91,25 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
     configured = {to_backend_server(entry): entry.written_weight for entry in server.entries if not entry.dynamic}
     differing = (location for location, weight in configured.items() if weight != weights[location])
-    return persist.persist_lines(plan, snapshot, (*differing, *deleted), parameters, edit_line, weights)
+    loaded = [edit for reload in by_reload for edit in reload.edits]
+    return persist.persist_lines(plan, snapshot, (*differing, *deleted), parameters, edit_line, weights, loaded)
+
+
+def _plan_reloads(
+    snapshot: Snapshot, weights: Mapping[BackendServer, int], parameters: Mapping[str, ParameterValue]
+) -> tuple[EditAndReload, ...]:
+    needs_reload = {}
+    edits = []
+    without_line = set()
+    for location, weight in weights.items():
+        backend = snapshot.find_backend(location.balancer, location.backend) or Backend(name=location.backend)
+        needs_reload[location] = bool(backend.refuses_weights)
+        if line := backend.line_written(location.server):
+            edits.append(LineEdit(location, line.line, line.format_with_weight(weight)))
+        else:
+            without_line.add(location.balancer)
+    reloaded = reloads.choose_reloaded_balancers(snapshot, needs_reload, parameters) - without_line
+    return reloads.group_edits(edit for edit in edits if edit.location.balancer in reloaded)
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:

@@ -88,9 +88,13 @@ def list_disabled_servers(snapshot: Snapshot, name: str) -> tuple[DisabledServer
     if view.health is not Health.UP:
         held = ((hold, snapshot.find_app_server(hold.target)) for hold in snapshot.holds)
         return tuple(DisabledServer(server=s.name, address=s.address, admin_state=hold.admin) for hold, s in held if s)
+    return list_closed_entries(view.servers)
+
+
+def list_closed_entries(entries: Iterable[PoolMember]) -> tuple[DisabledServer, ...]:
     return tuple(
         DisabledServer(server=entry.server, address=entry.address, admin_state=entry.admin, backend=entry.backend)
-        for entry in view.servers
+        for entry in entries
         if entry.admin is not Admin.READY or not entry.weight
     )
 

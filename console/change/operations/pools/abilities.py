@@ -26,11 +26,15 @@ def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]
         return
     server = snapshot.find_app_server(plan.target)
     entries = list(list_backend_servers(plan.steps)) or (server.known_pool_entries if server else [])
-    backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries)
+    reloaded = {name for step in plan.steps for name in step.op.reloaded_balancers}
+    backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries if entry.balancer not in reloaded)
     for protocol, (balancer, backend) in product(protocols, backends):
-        if reason := find_unsupported_reason(snapshot.find_backend(balancer, backend), protocol):
+        pool = snapshot.find_backend(balancer, backend)
+        if reason := find_unsupported_reason(pool, protocol):
             name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
             fix = f"make this change in the configuration of {balancer}, and reload it"
+            if pool and pool.closed_line:
+                fix += ", or let plans write that file; `watchkeeper config test` shows what they lack"
             yield Check(name=name, ok=False, actual=reason, expected="yes", fix=fix)
 
 

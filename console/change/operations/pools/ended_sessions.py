@@ -43,7 +43,8 @@ def list_session_endings(snapshot: Snapshot, op: Operation) -> Iterator[SessionE
     yield from _list_backup_endings(snapshot, op)
     is_pool_change = isinstance(op, SetAdminState | SetWeights | AddServers | DeleteServers)
     for balancer in filter(None, map(snapshot.find_balancer, dict.fromkeys(op.changed_balancers))):
-        is_reloaded = op.reloaded_service == balancer.name or (is_pool_change and balancer.facts.reloads_for_changes)
+        is_named = balancer.name in (op.reloaded_service, *op.reloaded_balancers)
+        is_reloaded = is_named or (is_pool_change and balancer.facts.reloads_for_changes)
         if is_reloaded and balancer.facts.reload_limit:
             yield _make_reload_ending(snapshot, balancer)
 

@@ -1,5 +1,6 @@
 """What a change of one application server means for its clients and its neighbours."""
 
+import shlex
 from collections.abc import Iterator
 
 from console.base.values.text import inflect, join_names, pluralize
@@ -14,6 +15,13 @@ from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.services import list_service_nodes
 
 MAX_LISTED_COLOCATED_SERVERS = 5
+
+
+def note_command_after_edit(draft: Draft) -> Iterator[str]:
+    """The site's own command follows each step that has written a file."""
+    operations = [step.op for step in draft.plan.steps]
+    if draft.plugins.after_edit and any(op.changed_balancers or op.changes_size for op in operations):
+        yield f"After each edit of a file, `{shlex.join(draft.plugins.after_edit)} REASON` runs on its host."
 
 
 def check_balancer_capabilities(draft: Draft) -> Iterator[Check]:

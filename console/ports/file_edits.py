@@ -1,0 +1,27 @@
+"""Lets a plugin tell the engine on which hosts an operation has edited a file, for the site's `after_edit` command."""
+
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+CommandSender = Callable[[Sequence[str]], Awaitable[None]]
+"""Runs a command on one host, with the rights of the edit. Raises Refused or Unclear."""
+
+_edited_hosts = ContextVar[dict[str, CommandSender] | None]("edited_hosts", default=None)
+
+
+@contextmanager
+def collect_edited_hosts() -> Iterator[dict[str, CommandSender]]:
+    """The hosts on which this block has edited a file, by name; also the tasks that it starts report to it."""
+    hosts: dict[str, CommandSender] = {}
+    token = _edited_hosts.set(hosts)
+    try:
+        yield hosts
+    finally:
+        _edited_hosts.reset(token)
+
+
+def report_edit(host: str, send_command: CommandSender) -> None:
+    """Record that a file of a host has got a new text."""
+    if (hosts := _edited_hosts.get()) is not None:
+        hosts[host] = send_command
