@@ -37,6 +37,17 @@ def draft(path: Path, host: str = "db4") -> NewNode:
     return draft_node_table(ClusterFile.read(path, PluginLoader(())), "member", host, "")
 
 
+def test_a_new_server_gets_the_health_check_of_the_peers_on_its_port(tmp_path: Path) -> None:
+    node = '[[nodes]]\nname = "app{0}"\naddress = "app{0}"\nroles = ["app"]\nport = {1}\n'
+    text = TEXT + node.format(1, 80) + node.format(2, 443) + 'health = { scheme = "https" }\n'
+    (tmp_path / "shop.toml").write_text(text + '[health]\nplugin = "http"\n')
+    file = ClusterFile.read(tmp_path / "shop.toml", PluginLoader(()))
+    assert ["https" in draft_node_table(file, "app", f"app3:{port}", "").toml_text for port in (80, 443)] == [
+        False,
+        True,
+    ]
+
+
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     (tmp_path / "shop.toml").write_text(TEXT, "utf-8")

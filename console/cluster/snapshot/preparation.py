@@ -2,9 +2,10 @@
 
 import re
 from collections.abc import Iterable
-from pathlib import PurePosixPath
 
 from console.base.values.immutable import Immutable, Uncompared
+
+BACKUP_FOLDER = "/var/backups/watchkeeper"
 
 
 class Instruction(Immutable):
@@ -93,10 +94,13 @@ class NeededFile(Immutable, kw_only=True):
         return cls(path=path, lines=tuple(lines), edits=tuple(edits))
 
     @property
+    def backup_stem(self) -> str:
+        """The start of the paths of its backups. They are outside of /etc, in a folder that only root can open."""
+        return f"{BACKUP_FOLDER}{self.path}.watchkeeper"
+
+    @property
     def backup_path(self) -> str:
-        """It is hidden, so that no `include *` matches it."""
-        path = PurePosixPath(self.path)
-        return str(path.with_name(f".{path.name}.watchkeeper-{self.backup_number}"))
+        return f"{self.backup_stem}-{self.backup_number}"
 
 
 class Corrections(Immutable, kw_only=True):

@@ -10,7 +10,7 @@ import re
 from msgspec.structs import replace
 
 from console import api
-from console.internal_api import FileState
+from console.internal_api import FileState, report_edit
 from plugins._shared.host import sudo
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 from plugins._shared.host.output import describe_failure, override_output_limit
@@ -78,10 +78,12 @@ class RootFiles:
             raise api.Unclear(f"{failure}: the host has not answered") from None
         if result.status:
             raise api.Refused(f"{failure}: {describe_failure(replace(result, stdout=''))}")
+        if task != "read":
+            report_edit(root.host, root.change)
         return result.stdout
 
 
 def _make_argv(verb: str, path: str, *arguments: object) -> tuple[str, ...]:
     if not path.startswith("/") or path.endswith("/"):
         raise api.Refused(f"{path} is not the absolute path of a file")
-    return "sh", "-c", SCRIPT, "sh", verb, path, *map(str, arguments)
+    return "sh", "-c", SCRIPT, "sh", verb, path, api.NeededFile(path=path).backup_stem, *map(str, arguments)

@@ -1,14 +1,21 @@
-# Describes, reads, places and restores one file as root. Arguments: the verb, an absolute path, and those of the verb.
+# Describes, reads, places and restores one file as root. Arguments: the verb, an absolute path, the start
+# of the paths of its backups, and those of the verb.
 # Each change can be repeated. Another user may own the folder, so nothing is written through a link in it.
 set -eu
 umask 077
 verb=$1
 path=$2
-shift 2
-stem=${path%/*}/.${path##*/}.watchkeeper
+stem=$3
+shift 3
+beside=${path%/*}/.${path##*/}.watchkeeper
 
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 refuse() { echo "$*" >&2; exit 1; }
+
+has_backup() { exists "$1-$2" || exists "$1-$2.absent"; }
+
+# Watchkeeper 0.8 kept a backup beside its file, and its interrupted runs are still resumed and rolled back.
+find_backup() { if has_backup "$beside" "$1"; then stem=$beside; fi; }
 
 is_public() {
   part=$(readlink -f -- "$path")
@@ -31,7 +38,7 @@ has_foreign_link() {
 # Prints the first unused number for a backup, and the properties of the file.
 describe() {
   number=1
-  while exists "$stem-$number" || exists "$stem-$number.absent"; do number=$((number + 1)); done
+  while has_backup "$stem" "$number" || has_backup "$beside" "$number"; do number=$((number + 1)); done
   echo "$number"
   if exists "$path"; then echo exists; fi
   [ -f "$path" ] || return 0
@@ -44,26 +51,35 @@ read_content() {
   base64 -w 0 -- "$path"
 }
 
-# A second name keeps the old file as it is. Without an old file, a mark names the first folder that is created.
+# Without an old file, a mark names the first folder that is created.
 keep_previous() {
-  if exists "$stem-$1" || exists "$stem-$1.absent"; then return 0; fi
-  if exists "$path"; then ln -PT -- "$path" "$stem-$1"; return; fi
+  find_backup "$1"
+  if has_backup "$stem" "$1"; then return 0; fi
+  mkdir -p -- "${stem%/*}"
+  if exists "$path"; then
+    [ -L "$path" ] || [ -f "$path" ] || refuse "it is no regular file"
+    cp -aT --remove-destination -- "$path" "$stem-part"
+    mv -fT -- "$stem-part" "$stem-$1"
+    sync "${stem%/*}"
+    [ -L "$stem-$1" ] || sync "$stem-$1"
+    return
+  fi
   top=$path
   until exists "${top%/*}/"; do top=${top%/*}; done
   (umask 022; mkdir -p -- "${path%/*}/")
   (set -C; printf '%s\n' "$top" >"$stem-$1.absent")
 }
 
-is_same_as_backup() { [ "$(stat -c %i -- "$stem-$1" 2>&1)" = "$(stat -c %i -- "$path")" ]; }
+is_same_link() { [ -L "$path" ] && [ "$(readlink -- "$path")" = "$(readlink -- "$stem-$1")" ]; }
 
 # Once a backup is made, only the former file and the placed one may be replaced. Any other content is someone's work.
 require_unedited() {
-  if ! exists "$path" || [ -d "$path" ] || is_same_as_backup "$1"; then return 0; fi
+  if ! exists "$path" || [ -d "$path" ] || is_same_link "$1"; then return 0; fi
   if [ -f "$path" ] && [ ! -L "$path" ]; then
     if sha256sum <"$path" | cmp -s -- - "$stem-$1.sum" || cmp -s -- "$path" "$stem-$1"; then return 0; fi
   fi
   former="Before, there was no such file"
-  if exists "$stem-$1"; then former="The former file is ${stem##*/}-$1 in its folder"; fi
+  if exists "$stem-$1"; then former="The former file is $stem-$1"; fi
   refuse "it was edited since, so it stays as it is. $former"
 }
 
@@ -73,10 +89,10 @@ place() {
   mode=${3:-$(stat -L -c %a -- "$path")}
   keep_previous "$1"
   require_unedited "$1"
-  trap 'rm -f -- "$stem-new"' EXIT
-  rm -f -- "$stem-new"
+  trap 'rm -f -- "$beside-new"' EXIT
+  rm -f -- "$beside-new"
   set -C
-  exec 3>"$stem-new"
+  exec 3>"$beside-new"
   base64 -d >&3
   [ "$(stat -L -c %s /proc/self/fd/3)" = "$4" ] || refuse "its content has not arrived completely"
   chown -- "$owner" /proc/self/fd/3
@@ -84,7 +100,7 @@ place() {
   rm -f -- "$stem-$1.sum"
   sha256sum </proc/self/fd/3 >"$stem-$1.sum"
   sync /proc/self/fd/3 "$stem-$1.sum"
-  mv -fT -- "$stem-new" "$path"
+  mv -fT -- "$beside-new" "$path"
 }
 
 # Arguments: number of the backup, owner.
@@ -96,10 +112,13 @@ make_folder() {
 
 # Without a backup or a mark, nothing was placed. A folder stays if it has got other files since.
 restore() {
-  rm -f -- "$stem-new"
+  find_backup "$1"
+  rm -f -- "$beside-new"
   if exists "$stem-$1"; then
     require_unedited "$1"
-    is_same_as_backup "$1" 2>/dev/null || mv -fT -- "$stem-$1" "$path"
+    cp -aT --remove-destination -- "$stem-$1" "$beside-new"
+    [ -L "$beside-new" ] || sync "$beside-new"
+    mv -fT -- "$beside-new" "$path"
     rm -f -- "$stem-$1" "$stem-$1.sum"
   elif exists "$stem-$1.absent"; then
     require_unedited "$1"

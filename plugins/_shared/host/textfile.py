@@ -36,9 +36,11 @@ OWN_FOLDER_SCRIPT = """\
 folder=${TMPDIR:-/var/tmp}/watchkeeper-edits-$(id -u)
 [ -d "$folder" ] || mkdir -m 700 -- "$folder" || exit
 if [ -L "$folder" ] || [ ! -O "$folder" ]; then echo "cannot use $folder: another user owns it" >&2; exit 1; fi
-find "$folder" -type f -mtime +30 -delete
+find "$folder" -mindepth 1 -mtime +30 -delete 2>/dev/null
+folder=$folder/$(stat -L -c %d-%i -- "$1") && mkdir -p -- "$folder" || exit
 printf %s "$folder"
 """
+"""Each file has a folder of its own, because machines that share /var/tmp can have different files at one path."""
 ENCODE_SCRIPT = '{ cat -- "$2" 2>/dev/null || $1 cat -- "$2"; } | base64'
 ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
@@ -184,7 +186,7 @@ class TextFile(api.Immutable):
     async def _create_folder(self) -> str:
         """Return the folder for the copies, which no other user can open. Raises Refused."""
         if not self.sudo:
-            return await self._change_copy("sh", "-c", OWN_FOLDER_SCRIPT)
+            return await self._change_copy("sh", "-c", OWN_FOLDER_SCRIPT, "sh", self.path)
         await self._change_copy(*MAKE_ROOT_FOLDER_ARGV)
         return ROOT_FOLDER
 

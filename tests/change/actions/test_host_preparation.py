@@ -54,7 +54,7 @@ async def test_one_confirmation_prepares_and_adds_a_member(hosts: NewHosts, tmp_
         assert [step.description for step in plan.steps[:6]] == [
             "stop the service of db4",
             "copy /etc/key from db1 to db4",
-            "write /etc/db.conf on db4; keep the old file as /etc/.db.conf.watchkeeper-1",
+            "write /etc/db.conf on db4; keep the old file as /var/backups/watchkeeper/etc/db.conf.watchkeeper-1",
             "enable db4.service on db4 at boot",
             "start the service of db4",
             "wait until db4 answers, then check its data, version and connections",
@@ -75,7 +75,10 @@ async def test_a_server_gets_the_key_and_a_restart_before_any_client(hosts: NewH
         assert plan.text_to_type == "app4"  # it has a key of its own
         assert (await complete(session, plan)).find_app_server("app4").is_serving
     assert hosts.world.command_log[:2] == ["app4: systemctl stop app4", "app4: systemctl start app4"]
-    assert (hosts.files["app4", KEY_PATH], hosts.files["app4", "/etc/.key.watchkeeper-1"]) == (KEY, b"its own key")
+    assert (hosts.files["app4", KEY_PATH], hosts.files["app4", "/var/backups/watchkeeper/etc/key.watchkeeper-1"]) == (
+        KEY,
+        b"its own key",
+    )
     assert hosts.disabled == {"db4"}
 
 

@@ -2,6 +2,7 @@
 
 # ruff: noqa: ASYNC240 - the files are in a temporary folder
 import base64
+import hashlib
 import os
 import pwd
 import stat
@@ -20,7 +21,8 @@ ODD_NAME = '-a\' $(touch x) "b"; *'
 
 
 @pytest.fixture
-def files(sudo_host: SudoHost) -> RootFiles:
+def files(sudo_host: SudoHost, monkeypatch: pytest.MonkeyPatch) -> RootFiles:
+    monkeypatch.setattr("console.cluster.snapshot.preparation.BACKUP_FOLDER", f"{sudo_host.folder}/backups")
     return sudo_host.connect().open_files("db1")
 
 
@@ -71,6 +73,7 @@ async def test_a_file_keeps_its_owner_and_mode_and_every_backup(files: RootFiles
     assert (path.read_bytes(), path.stat().st_uid, path.stat().st_gid) == (b"third", USER_ID, 7)
     assert stat.S_IMODE(path.stat().st_mode) == 0o640
     assert [Path(file.backup_path).read_bytes() for file in placed] == [b"first", b"second"]
+    assert list_contents(folder).keys() == {"app.conf"}
     await files.restore(replace(placed[0], backup_number=3))  # of a step that was never sent
     assert path.read_bytes() == b"third"
     for file in reversed(placed):
@@ -78,7 +81,7 @@ async def test_a_file_keeps_its_owner_and_mode_and_every_backup(files: RootFiles
     assert list_contents(folder) == before
 
 
-@pytest.mark.parametrize(("former", "hint"), [(b"old", r"\.key\.watchkeeper-1 in its folder"), (b"", "no such file")])
+@pytest.mark.parametrize(("former", "hint"), [(b"old", r"backups/.*/key\.watchkeeper-1"), (b"", "no such file")])
 async def test_an_edit_outlasts_a_rollback_and_a_repeated_step(
     files: RootFiles, folder: Path, former: bytes, hint: str
 ) -> None:
@@ -97,6 +100,16 @@ async def test_an_edit_outlasts_a_rollback_and_a_repeated_step(
     path.rename(folder.parent / "saved")
     await files.restore(needed)
     assert list_contents(folder) == before
+
+
+async def test_a_backup_of_0_8_beside_its_file_is_restored(files: RootFiles, folder: Path) -> None:
+    path = folder / "key"
+    path.write_bytes(b"placed")
+    (folder / ".key.watchkeeper-1").write_bytes(b"old")
+    (folder / ".key.watchkeeper-1.sum").write_text(f"{hashlib.sha256(b'placed').hexdigest()}  -\n")
+    assert (await files.describe(str(path))).free_backup_number == 2
+    await files.restore(NeededFile(path=str(path), backup_number=1))
+    assert {name: found[2] for name, found in list_contents(folder).items()} == {"key": b"old"}
 
 
 async def test_a_link_is_replaced_and_not_written_through(files: RootFiles, folder: Path) -> None:
@@ -161,9 +174,9 @@ async def test_nothing_is_run_without_the_rights_or_under_a_recorder(
 async def test_content_that_is_cut_off_replaces_nothing(tmp_path: Path) -> None:
     path = tmp_path / "key"
     path.write_bytes(b"old")
-    argv = ["sh", "-c", SCRIPT, "sh", "place", str(path), "1", "", "", str(len(KEY))]
+    argv = ["sh", "-c", SCRIPT, "sh", "place", str(path), f"{path}.backup", "1", "", "", str(len(KEY))]
     result = await LocalShell().run(argv, stdin=base64.b64encode(KEY)[:8])
     assert "not arrived completely" in result.stderr
     assert {file.read_bytes() for file in tmp_path.iterdir()} == {b"old"}
-    await LocalShell().run(["sh", "-c", SCRIPT, "sh", "restore", str(path), "1"])
+    await LocalShell().run(["sh", "-c", SCRIPT, "sh", "restore", str(path), f"{path}.backup", "1"])
     assert list(tmp_path.iterdir()) == [path]

@@ -54,7 +54,7 @@ class Disk:
         return sorted(path.name for path in self.folder.iterdir())
 
     def read_copies(self) -> list[bytes]:
-        return [path.read_bytes() for path in self.folder.parent.glob("watchkeeper-edits-*/*")]
+        return [path.read_bytes() for path in self.folder.parent.glob("watchkeeper-edits-*/*/*")]
 
     def link(self, name: str) -> Path:
         made = self.folder / name

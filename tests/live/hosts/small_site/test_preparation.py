@@ -57,7 +57,7 @@ def test_a_machine_with_only_the_package_becomes_a_secondary(site: SmallSite) ->
         *("mongodb", "400"),
         "enabled",
     ]
-    assert site.get_path(SPARE, "/etc/.mongod.conf.watchkeeper-1").read_text() == MINIMAL_CONFIG
+    assert site.get_path(SPARE, "/var/backups/watchkeeper/etc/mongod.conf.watchkeeper-1").read_text() == MINIMAL_CONFIG
     require_no_trace(site, key, MEMBER_KEY_PATH, outputs)
 
 
@@ -91,5 +91,5 @@ def test_a_separately_installed_server_gets_the_key(site: SmallSite) -> None:
         *("www-data", "400"),
         "enabled",
     ]
-    assert site.run(SPARE, "cat /var/www/init/.encryption_key.watchkeeper-1") == "its own key"
+    assert site.run(SPARE, "cat /var/backups/watchkeeper/var/www/init/encryption_key.watchkeeper-1") == "its own key"
     require_no_trace(site, key, KEY_PATH, outputs)

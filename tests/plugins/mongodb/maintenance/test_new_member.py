@@ -187,6 +187,7 @@ async def test_the_lines_bind_the_loopback_address_at_which_mongod_looks_for_its
 
 async def test_the_placed_files_leave_no_difference(new: NewHost, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("plugins._shared.host.root_files.make_root_runner", AsyncMock(return_value=new.host))
+    monkeypatch.setattr("console.cluster.snapshot.preparation.BACKUP_FOLDER", f"{new.folder}/backups")
     key = new.folder / "keys" / ODD_NAME
     found = await new.compare(ODD_NAME, security={"keyFile": str(key)})
     assert (found.manual_instructions, found.corrections.obstacle) == ((), "")
