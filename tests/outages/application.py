@@ -60,7 +60,7 @@ class Handler(BaseHTTPRequestHandler):
     def _serve(self, mode: str) -> None:
         kind, _, seconds = mode.partition(" ")
         match kind:
-            case "302" | "404" | "500" | "503":
+            case "302" | "403" | "404" | "500" | "503":
                 self._answer(int(mode))
             case "intermittent":
                 self._answer(self.server.random.choice((200, 500)))

@@ -36,6 +36,8 @@ class Setup:
     """Each write uses a new connection."""
     write_size: int = 0
     """The bytes in each written document."""
+    visitors_per_s: float = 0.0
+    """Requests come at random times, at this mean rate, and only to the first address; 0: at the usual fixed rate."""
 
 
 class Cluster:
@@ -69,6 +71,9 @@ class Cluster:
         """Use the first tier that the setup has, until the cluster ends."""
         if self.pool.setup.application:
             return self.use_application()
+        if self.setup.visitors_per_s:
+            send = partial(clients.request, self.pool.urls[0])
+            return self.repeat(send, self.setup.visitors_per_s, at_random_times=True)
         return self.send_requests() if self.setup.pool else self.send_writes()
 
     def repeat(self, send: Callable[[], str], per_second: float, *, at_random_times: bool = False) -> list[Attempt]:

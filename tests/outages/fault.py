@@ -3,6 +3,7 @@
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass
+from typing import Any
 
 from tests.outages.clients import Attempt, summarize
 from tests.outages.cluster import Cluster, Setup, start_cluster
@@ -30,6 +31,8 @@ class Fault:
     """Clients fail; otherwise it is a risk that needs a warning."""
     after_rest: bool = False
     """It begins when the console reads less often, after a minute without a change."""
+    unattended_s: float = 0.0
+    """For how long nobody follows the card."""
 
     @property
     def question(self) -> str:
@@ -95,12 +98,12 @@ class Fault:
 
 
 class Catalogue(list[Fault]):
-    def add(self, setup: Setup, code: str, *nodes: str, harmful: bool = True, after_rest: bool = False) -> Callable:
-        """Declare a function as a fault with this cause."""
+    def add(self, setup: Setup, code: str, *nodes: str, **options: Any) -> Callable:
+        """Declare a function as a fault with this cause. The options are fields of `Fault`."""
 
         def declare(inject: Callable[[Cluster], None]) -> Callable[[Cluster], None]:
             name = inject.__name__.replace("_", "-")
-            self.append(Fault(name, setup, inject, Cause(code, nodes), harmful=harmful, after_rest=after_rest))
+            self.append(Fault(name, setup, inject, Cause(code, nodes), **options))
             return inject
 
         return declare

@@ -87,6 +87,8 @@ class PoolSetup:
     """Clients use an additional address of lb1; needs an isolated cluster."""
     dns: bool = False
     """The addresses of the servers come from the name server `dns`."""
+    probes_health: bool = False
+    """Probes ask for the health page, which a faulty server still serves."""
 
 
 class Pool:
@@ -119,7 +121,7 @@ class Pool:
 
     @property
     def probe_tables(self) -> list[str]:
-        path = self.health_path.lstrip("/") if self.setup.application else ""
+        path = self.health_path.lstrip("/") if self.setup.application or self.setup.probes_health else ""
         urls = {name: url + path for name, url in self.frontends.items()}
         probes = [f'name = "{name}-web"\nurl = "{url}"\nbalancer = "{name}"' for name, url in urls.items()]
         if self.setup.virtual_address:

@@ -156,6 +156,7 @@ class RepairCase:
             fault_s = time.monotonic()
             await asyncio.to_thread(self.fault.inject, cluster)
             assert await wait_until(lambda: any(a.failed for a in attempts), CAUSE_DEADLINE_S), "no client failed"
+            await asyncio.sleep(self.fault.unattended_s)
             began_s = time.monotonic()
             follower = CardFollower(session, work_on)
             comparison = await _compare_with_status(cluster, follower)

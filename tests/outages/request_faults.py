@@ -16,6 +16,7 @@ TLS = Setup(PoolSetup(tls=True), probes=True)
 SMALL_FRONTENDS = Setup(PoolSetup(frontend="maxconn 40"))
 SMALL_SERVERS = Setup(PoolSetup(backend="timeout queue 1s\n    default-server maxconn 1"))
 RETRIES = Setup(PoolSetup(backend="retries 3\n    option redispatch 1\n    retry-on all-retryable-errors"))
+FEW_VISITORS = Setup(PoolSetup(probes_health=True), probes=True, visitors_per_s=4)
 RATE_LIMIT = """stick-table type ip size 1k expire 10s store http_req_rate(10s)
     http-request track-sc0 src
     http-request deny deny_status 429 if { sc_http_req_rate(0) gt 10 }"""
@@ -70,6 +71,12 @@ def slow_down_one_server(cluster: Cluster) -> None:
 @FAULTS.add(HAPROXY, "server-failing", "app2")
 def lose_document_root(cluster: Cluster) -> None:
     cluster.pool.set_mode("404", "app2")
+
+
+@FAULTS.add(FEW_VISITORS, "server-failing", "app2", unattended_s=90)
+def refuse_few_visitors(cluster: Cluster) -> None:
+    """As after the deployment of a wrong key. Among its few answers, app2 now and then serves a probe."""
+    cluster.pool.set_mode("403", "app2")
 
 
 @FAULTS.add(Setup(PoolSetup(), probes=True), "requests-failing or address-failing")
