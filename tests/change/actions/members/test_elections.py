@@ -199,7 +199,7 @@ async def test_the_rollback_of_a_second_hold_leaves_the_first(tmp_path: Path, mo
         ("rolling-restart", 2, {}, 2),
         ("rolling-restart", 2, KEEP_AWAY, 1),
         ("vertical-resize", 2, {"memory": "8GiB", **KEEP_AWAY}, 1),
-        ("failover-drill", 2, {}, 1),
+        ("failover-drill", 2, {}, 2),
     ],
 )
 async def test_a_dry_run_counts_the_elections(
