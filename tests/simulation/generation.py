@@ -8,6 +8,7 @@ import random
 from collections.abc import Iterator, Mapping
 from copy import replace
 
+from tests.simulation.judge.runbooks import ROLLING_RUNBOOKS
 from tests.simulation.scenario import (
     OPERATION_ID,
     Act,
@@ -22,16 +23,19 @@ from tests.simulation.scenario import (
     Scenario,
     Wait,
 )
-from tests.simulation.world.faults import FAULT_KINDS, Fault
+from tests.simulation.world.faults import FAULT_KINDS, STATUS_BY_REQUEST_FAULT, Fault
 from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
 
 UNMANAGED_SHARE = 0.125
-WEIGHT_BY_FAULT = {"console link": 3, "lost answers": 1, "sudo": 1, "broken file": 1, "faulty client": 1}
-"""All others have 2. Those with 1 show only if a change meets them."""
+WEIGHT_BY_FAULT = {
+    **{"console link": 3, "lost answers": 1, "sudo": 1, "broken file": 1, "faulty client": 1},
+    **dict.fromkeys(STATUS_BY_REQUEST_FAULT, 1),
+}
+"""All others have 2. Those with 1 show only if a change meets them, or are forms of one fault."""
 ACTIONS_BY_WAITING_FAULT = {
     "harmful file": ("reload", "reload", "restart"),
     "broken file": ("reload", "restart", "stop"),
-    "errors": ("restart", "set-weight"),
+    **dict.fromkeys(STATUS_BY_REQUEST_FAULT, ("restart", "set-weight")),
     "sudo": ("restart", "stop"),
     "lost answers": ("restart", "stop", "maint", "reload", "step-down"),
     "console link": ("maint", "move-address", "step-down"),
@@ -111,6 +115,7 @@ def _generate_site(dice: random.Random) -> Site:
         preempts=dice.random() < 0.7,
         checks_database=dice.random() < 0.4,
         requests_per_s=dice.choice((0.0, 0.5, 20.0, 20.0)),
+        has_ordinary_refusals=dice.random() < 0.25,
         has_probe=dice.random() < 0.7,
         reads_versions=dice.random() < 0.3,
         shares_spare_machine=not shares_machines and dice.random() < 0.2,
@@ -160,6 +165,8 @@ class _EventGenerator:
             self._work_on_several_nodes: 6,
             self._meet_waiting_fault: 4,
             self._follow_runbook: 3,
+            self._meet_late_fault: 2,
+            self._work_on_unread_tier: 1,
             self._replace: 1,
         }
         reactions = {
@@ -276,6 +283,21 @@ class _EventGenerator:
             yield from (Interrupt(dice.randint(14, 24)), FollowRunbook(name), *self._act())
         else:
             yield from self._disturb(FollowRunbook(name, values), 20)
+
+    def _meet_late_fault(self) -> Iterator[Event]:
+        """A server begins to fail at some step of a rolling runbook, often after its own return."""
+        dice = self._dice
+        server = dice.choice(("app1", *self._site.list_nodes("app")))
+        yield Fault(dice.choice(list(STATUS_BY_REQUEST_FAULT)), server, after_steps=dice.randint(2, 24))
+        yield FollowRunbook(dice.choice(ROLLING_RUNBOOKS))
+        yield from [Recover(rolls_back=True)] if dice.random() < 0.3 else []
+
+    def _work_on_unread_tier(self) -> Iterator[Event]:
+        """A rolling runbook begins while the console, perhaps a new one, cannot read the first nodes of a tier."""
+        dice = self._dice
+        yield from (Fault("console link", node) for node in self._site.list_nodes(self._preferred_role)[:2])
+        yield dice.choice((Wait(12), Reopen(), Reopen(by_colleague=True)))
+        yield FollowRunbook(dice.choice(ROLLING_RUNBOOKS))
 
     def _follow_card(self) -> Iterator[Event]:
         yield FollowCard(self._dice.randint(1, 3))

@@ -5,6 +5,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Set
 from contextlib import contextmanager
+from copy import copy
 from math import inf
 
 from tests.simulation.judge.claims import Caveat, Violation
@@ -33,6 +34,9 @@ class Timeline:
         """What the rollback of each run must restore."""
         self.caveats_by_run: dict[str, tuple[Caveat, ...]] = {}
         """A recovery shows the notes of its run again, but a stored note has no code."""
+        self.tally_by_time = {0.0: copy(world.tally), world.now_s: copy(world.tally)}
+        """What clients had got at the end of each tick."""
+        self.begun_faults: list[Fault] = []
         self._end_s_by_fault: dict[Fault, float] = {}
         self._step_count = 0
         self._triggers: list[tuple[int, Callable[[], None]]] = []
@@ -68,6 +72,7 @@ class Timeline:
         if len(self.faults) < MAX_FAULTS and not fault.is_present(self.world):
             fault.begin(self.world)
             self._end_s_by_fault[fault] = self.world.now_s + fault.duration_s
+            self.begun_faults.append(fault)
             self.counts[f"fault {fault.kind}"] += 1
             self._repeat_without_plan(fault, fault.begin)
             self.disturb(f"fault: {fault.describe()}")
@@ -117,6 +122,7 @@ class Timeline:
                 self.end_fault(fault)
         world.tick()
         world.send_traffic()
+        self.tally_by_time[world.now_s] = copy(world.tally)
         for comparison in self._comparisons:
             comparison.tick()
         if (service := world.measure_service()) != self._service:

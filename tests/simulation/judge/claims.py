@@ -4,7 +4,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
-Promise = Literal["SAFE", "done", "rollback", "can lose", "switch it off", "the next step", "no internal error"]
+Promise = Literal[
+    "SAFE",
+    "done",
+    "rollback",
+    "the count",
+    "on trial",
+    "can lose",
+    "switch it off",
+    "the next step",
+    "no internal error",
+]
 Caveat = Literal["election", "untested file", "unproved start", "left out", "does not last"]
 
 
@@ -22,6 +32,23 @@ class Change:
 
     def __str__(self) -> str:
         return f"{self.action} {self.target}"
+
+
+@dataclass(frozen=True)
+class Count:
+    """The requests that a result reports."""
+
+    answered: int
+    failed: int
+
+
+@dataclass(frozen=True)
+class Period:
+    """The time of a run or a runbook."""
+
+    start_s: float
+    first_step_s: float
+    end_s: float
 
 
 @dataclass(frozen=True)

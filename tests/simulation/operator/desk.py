@@ -9,17 +9,25 @@ from console.base.values.outcome import Outcome
 from console.change.engine.execution import RunMode
 from console.change.engine.run import Run
 from console.change.values.action import DOWNTIME_PARAMETER
+from console.change.values.client_impact import ClientImpact
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.session import Session
 from tests.change.engine.runs import confirm_as_person
 from tests.simulation.judge.changes import judge_done, judge_safe
-from tests.simulation.judge.claims import Change
+from tests.simulation.judge.claims import Change, Period
 from tests.simulation.judge.comparison import Comparison
+from tests.simulation.judge.counts import judge_count
 from tests.simulation.judge.exceptions import list_hidden_nodes
 from tests.simulation.judge.losses import judge_survival, judge_tolerance
 from tests.simulation.judge.rollbacks import find_former_state, judge_failure, judge_need, judge_rollback, list_assets
-from tests.simulation.operator.reading import is_called_safe, read_change, read_survived_failures, read_tolerated_losses
+from tests.simulation.operator.reading import (
+    is_called_safe,
+    read_change,
+    read_count,
+    read_survived_failures,
+    read_tolerated_losses,
+)
 from tests.simulation.scenario import Act
 from tests.simulation.timeline import Timeline
 
@@ -103,6 +111,12 @@ class Desk:
             timeline.report(judge_tolerance(counts, timeline.world))
             timeline.report(judge_survival(survived, timeline.world))
 
+    def judge_count(self, subject: str, impact: ClientImpact | None, period: Period) -> None:
+        """Compare the requests that a result reports with those that clients have counted."""
+        if impact and impact.requests is not None:
+            self.timeline.counts["judged a count"] += 1
+            self.timeline.report(judge_count(subject, read_count(impact.requests), period, self.timeline.tally_by_time))
+
     async def _watch(self, run: Run, mode: RunMode, *, is_next_step: bool) -> None:
         timeline = self.timeline
         world = timeline.world
@@ -116,11 +130,12 @@ class Desk:
         way = {RunMode.START: "run", RunMode.RESUME: "resume", RunMode.ROLL_BACK: "undo"}[mode]
         timeline.tell(f"{way} {plan.action} {plan.target}: {plan.impact.grade.name}, {plan.impact.summary}")
         with timeline.compare(list_hidden_nodes(world, change)) as comparison:
-            gains = await self._follow(run)
+            gains, period = await self._follow(run)
         timeline.tell(f"{run.outcome}: " + f"{run.events[-1].message}. {run.client_proof_note}".strip(". "))
         if run.step:
             timeline.counts.update([f"action {plan.action}", way, *["judged SAFE"] * (change.grade == "safe")])
             timeline.report(judge_safe(change, comparison, is_interrupted=run.stopped_after_step is not None))
+            self.judge_count(plan.action, run.client_impact, period)
         if mode is RunMode.START:
             timeline.former_state_by_run[run.id] = find_former_state(plan.target, world, comparison)
         if mode is not RunMode.ROLL_BACK and any(event.kind is EventKind.UNDONE for event in run.events):
@@ -155,15 +170,19 @@ class Desk:
             if change.action in ("drain", "maint") and is_stored:
                 world.held_servers.add(change.target)
 
-    async def _follow(self, run: Run) -> set[str]:
-        """Return the assets that the target has had during the run."""
+    async def _follow(self, run: Run) -> tuple[set[str], Period]:
+        """Return the assets that the target has had during the run, and the time of the run."""
+        world = self.timeline.world
+        start_s = world.now_s
+        step_times_s = []
         gains: set[str] = set()
         impatience = asyncio.get_running_loop().call_later(PATIENCE_S, self.interrupt)
         async for event in run.follow():
-            gains |= list_assets(run.plan.target, self.timeline.world)
+            gains |= list_assets(run.plan.target, world)
             if event.kind is EventKind.STEP_STARTED:
+                step_times_s.append(world.now_s)
                 self.timeline.count_step()
             if event.choices:
                 run.answer("end-sessions" if "end-sessions" in event.choices else event.choices[-1])
         impatience.cancel()
-        return gains
+        return gains, Period(start_s, min(step_times_s, default=world.now_s), world.now_s)

@@ -4,7 +4,7 @@ from console.base.values.caveat import Caveat, CaveatCode
 from console.change.operations.pools.persist_option import LASTING_CHECK_NAME
 from console.change.values.plan import Plan
 from console.cluster.readiness.failures import predict_failures
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Snapshot, Traffic
 from tests.simulation.judge import claims
 
 CAVEAT_BY_CODE: dict[CaveatCode, claims.Caveat] = {
@@ -25,6 +25,10 @@ def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_ne
     worse = "unsafe" if plan.impact.grade == "unsafe" else "degraded"
     grade = "safe" if is_called_safe(plan) else worse
     return claims.Change(plan.action, plan.target, grade, (*earlier_caveats, *caveats), plan.parameters, is_next_step)
+
+
+def read_count(requests: Traffic) -> claims.Count:
+    return claims.Count(requests.answered, requests.failed)
 
 
 def is_called_safe(plan: Plan) -> bool:

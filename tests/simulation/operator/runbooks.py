@@ -4,12 +4,14 @@ import asyncio
 from collections import Counter
 from pathlib import Path
 
+from console.base.values.outcome import Outcome
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_site, load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion, StageTask
 from plugins.memory import world as get_memory
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.losses import judge_switch_off
+from tests.simulation.judge.runbooks import judge_trial, judge_work
 from tests.simulation.operator.desk import PATIENCE_S, Desk
 from tests.simulation.scenario import FollowRunbook
 from tests.simulation.world.machines import NEW_VERSION, OLD_VERSION, Node
@@ -31,9 +33,20 @@ class RunbookOperator:
         runbook = adapt_to_site(load_runbook(event.name, NO_CONFIG), session.snapshot)
         values = runbook.resolve_values(event.values)
         runbook.check_node_names(values, session.snapshot)
-        self._timeline.tell(f"runbook {event.name}")
-        if await self._follow(await RunbookRun.start(session, self, runbook, values, "a test")):
-            self._timeline.counts[f"runbook {event.name}"] += 1
+        timeline = self._timeline
+        timeline.tell(f"runbook {event.name}")
+        before = timeline.world.copy()
+        earlier_faults = timeline.faults
+        begun_count = len(timeline.begun_faults)
+        interruption_count = timeline.counts["interruption"]
+        run = await RunbookRun.start(session, self, runbook, values, "a test")
+        if await self._follow(run):
+            timeline.counts[f"runbook {event.name}"] += 1
+        if run.progress.outcome == Outcome.DONE:
+            timeline.report(judge_work(event.name, before, timeline.world))
+        if timeline.counts["interruption"] == interruption_count:
+            faults = [*earlier_faults, *timeline.begun_faults[begun_count:]]
+            timeline.report(judge_trial(event.name, before, timeline.world, faults))
 
     async def recover(self, *, rolls_back: bool, target: str = "") -> None:
         """The unfinished run on the target, or else the newest unfinished runbook, or else the newest run."""

@@ -79,7 +79,10 @@ class Probe(SimulatedPort, MemoryProbe):
         if answer == "answer" and not self.truth.accepts_clients(balancer):
             reason = api.Reason("TLS: SSLV3_ALERT_HANDSHAKE_FAILURE", api.ReasonCode.TLS)
             return api.ProbeReply(failure=api.ProbeFailure.UNREACHED, reason=reason)
-        if answer == "silence" or (status := self.truth.send_request(balancer, "app", is_logged=is_logged)) == 504:
+        status = 504
+        if answer != "silence":
+            status = self.truth.send_request(balancer, "app", is_test=True, is_logged=is_logged)
+        if status == 504:
             await asyncio.sleep(link.TIMEOUT_S)
             return api.ProbeReply(failure=api.ProbeFailure.UNREACHED, reason=link.SILENCE)
         if status != 200:
@@ -245,5 +248,7 @@ class Balancer(SimulatedPort, MemoryBalancer):
 
 
 def _present(counters: Counters) -> dict[str, Any]:
-    answers = api.AnswerCounters(breaks=counters.breaks, retries=counters.retries)
+    answers = api.AnswerCounters(
+        breaks=counters.breaks, retries=counters.retries, redirects=counters.redirects, refusals=counters.refusals
+    )
     return {"requests": counters.requests, "arrivals": counters.requests, "errors": counters.errors, "answers": answers}

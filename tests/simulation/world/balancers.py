@@ -18,6 +18,15 @@ class Counters:
     errors: int = 0
     breaks: int = 0
     retries: int = 0
+    redirects: int = 0
+    refusals: int = 0
+
+    def add_answer(self, status: int) -> None:
+        self.requests += 1
+        self.errors += status >= 500
+        self.breaks += status > 500
+        self.redirects += 300 <= status < 400
+        self.refusals += 400 <= status < 500
 
 
 @dataclass(eq=False)

@@ -9,6 +9,8 @@ from tests.simulation.world.site import Role
 from tests.simulation.world.world import World
 
 ALL_ROLES: tuple[Role, ...] = ("balancer", "app", "member")
+STATUS_BY_REQUEST_FAULT = {"errors": 500, "refusals": 403, "redirects": 302}
+"""With these faults, a server passes its health check, and gives this answer to every request."""
 
 
 @dataclass(frozen=True)
@@ -31,6 +33,22 @@ def _define_flag(
         begin=lambda world, node: setattr(find_owner(world, node), flag, True),
         is_present=lambda world, node: getattr(find_owner(world, node), flag),
         end=lambda world, node: setattr(find_owner(world, node), flag, False),
+    )
+
+
+def _define_request_fault(text: str, kind: str) -> FaultKind:
+    status = STATUS_BY_REQUEST_FAULT[kind]
+
+    def begin(world: World, node: Node) -> None:
+        node.fails_requests = True
+        node.failure_status = status
+
+    return FaultKind(
+        text,
+        ("app",),
+        begin,
+        is_present=lambda world, node: node.fails_requests and node.failure_status == status,
+        end=lambda world, node: setattr(node, "fails_requests", False),
     )
 
 
@@ -69,7 +87,7 @@ def _write_file(world: World, node: Node, *, is_harmful: bool) -> None:
 
 def _send_faulty_requests(world: World, node: Node) -> None:
     for _ in range(4 if world.accepts_clients(world.front) else 0):
-        world.send_request(world.front, "app", is_faulty=True)
+        world.send_request(world.front, "app", usual_status=500)
 
 
 FAULT_KINDS = {
@@ -118,7 +136,9 @@ FAULT_KINDS = {
         is_present=lambda world, node: node.process.has_harmful_file,
         end=partial(_write_file, is_harmful=False),
     ),
-    "errors": _define_flag("{} fails its requests", ("app",), lambda world, node: node, "fails_requests"),
+    "errors": _define_request_fault("{} fails its requests", "errors"),
+    "refusals": _define_request_fault("{} refuses its requests", "refusals"),
+    "redirects": _define_request_fault("{} redirects its requests", "redirects"),
     "cache": _define_flag("all servers fail their requests", ("app",), lambda world, node: world, "is_cache_down"),
     "backup lock": _define_flag(
         "a backup locks {}", ("member",), lambda world, node: world.replica_set.members[node.name], "is_locked"

@@ -108,10 +108,14 @@ class Node:
     process: Process
     fails_requests: bool = False
     """Although it passes its health check."""
+    failure_status: int = 500
+    """What it answers then."""
     failing_s: float = 0.0
     """For how long clients have been getting these errors."""
     failure_count: int = 0
     """Of requests in a row."""
+    absence_count: int = 0
+    """The ticks in which it has had no clients."""
     version: int = OLD_VERSION
     """Of the application."""
     log: AccessLog = field(default_factory=AccessLog)

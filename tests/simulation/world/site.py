@@ -29,6 +29,8 @@ class Site:
     checks_database: bool = False
     """The health check of a server fails without a Primary."""
     requests_per_s: float = 20.0
+    has_ordinary_refusals: bool = False
+    """A fifth of all requests ask for a page that does not exist, in bursts."""
     has_probe: bool = True
     reads_versions: bool = False
     """The cluster file says where a server has the version of the application."""

@@ -4,6 +4,7 @@ import pickle
 from collections.abc import Set
 
 from tests.simulation.world.balancers import Balancer, Counters, Line, VirtualAddress, choose_entry
+from tests.simulation.world.clients import Tally, asks_for_missing_page
 from tests.simulation.world.external_balancer import EXTERNAL_NAME, ExternalBalancer
 from tests.simulation.world.machines import OLD_VERSION, TICK_S, Machine, Node, Process
 from tests.simulation.world.replica_set import ELECTION_TIMEOUT_S, ReplicaSet
@@ -12,7 +13,9 @@ from tests.simulation.world.site import SPARE_BY_ROLE, Role, Site
 UNIT_BY_ROLE = {"app": "php-fpm", "member": "mongod", "balancer": "haproxy"}
 DRIVER_WAIT_S = 2.0
 """For this long, requests wait for a Primary instead of failing."""
-FAILURE_BY_ANSWER = {"answer": 500, "refusal": 502, "silence": 504}
+FAILURE_BY_ANSWER = {"refusal": 502, "silence": 504}
+WORKING_STATUSES = (200, 404)
+NEW_PROCESS_S = 2.0
 Service = dict[str, float]
 """The share of successes, for each backend and for `writes`."""
 
@@ -25,6 +28,7 @@ class World:
         self.machines: dict[str, Machine] = {}
         self.processes: dict[tuple[str, str], Process] = {}
         self.nodes: dict[str, Node] = {}
+        self.tally = Tally()
         self.is_cache_down = False
         """All servers then fail their requests, but pass their health checks."""
         self.held_servers: set[str] = set()
@@ -73,6 +77,7 @@ class World:
             process.tick()
         for node in self.nodes.values():
             node.failing_s = node.failing_s + TICK_S if node.fails_requests and self.has_clients(node) else 0.0
+            node.absence_count += node.role == "app" and not self.has_clients(node)
         self.replica_set.tick()
         for balancer in self.balancers.values():
             balancer.follow_process(self.nodes)
@@ -176,12 +181,22 @@ class World:
     def send_traffic(self) -> None:
         """The requests of one tick. They change nothing but counters."""
         rate = self.site.requests_per_s
+        self.tally.uncounted_tick_count += not self._are_counters_complete()
         for backend in self.backends if self.accepts_clients(self.front) else ():
             for _ in range(int(self.now_s * rate) - int((self.now_s - TICK_S) * rate)):
-                self.send_request(self.front, backend)
+                is_missing = self.site.has_ordinary_refusals and asks_for_missing_page(self.now_s, self.tally.answered)
+                self.send_request(self.front, backend, usual_status=404 if is_missing else 200)
 
-    def send_request(self, balancer: Balancer, backend: str, *, is_faulty: bool = False, is_logged: bool = True) -> int:
-        """Return the HTTP status."""
+    def send_request(
+        self,
+        balancer: Balancer,
+        backend: str,
+        *,
+        usual_status: int = 200,
+        is_test: bool = False,
+        is_logged: bool = True,
+    ) -> int:
+        """Return the HTTP status. A server that works answers with `usual_status`."""
         total = balancer.counters_by_backend.setdefault(backend, Counters())
         entries = balancer.list_usable(backend)
         status = 503
@@ -192,18 +207,27 @@ class World:
                 entry.idle_s = 0.0
                 counted.append(entry.counters)
                 entry.node.log.request_count += is_logged and entry.node.is_up
-                failure = FAILURE_BY_ANSWER[entry.node.process.answer]
-                status = 200 if self.can_serve(entry.node) and not is_faulty else failure
-                entry.node.failure_count = 0 if status == 200 else entry.node.failure_count + 1
+                status = usual_status if self.can_serve(entry.node) else self._get_failure_status(entry.node)
+                entry.node.failure_count = 0 if status in WORKING_STATUSES else entry.node.failure_count + 1
                 break
             entry.counters.retries += 1
             total.retries += 1
             entries.remove(entry)
         for counters in counted:
-            counters.requests += 1
-            counters.errors += status != 200
-            counters.breaks += status > 500
+            counters.add_answer(status)
+        self.tally.add_answer(has_failed=status not in WORKING_STATUSES, is_test=is_test)
         return status
+
+    def _get_failure_status(self, server: Node) -> int:
+        if not server.is_up:
+            return FAILURE_BY_ANSWER[server.process.answer]
+        return server.failure_status if server.fails_requests else 500
+
+    def _are_counters_complete(self) -> bool:
+        """Whether the console can read the load balancer that has the clients, and that has kept its counters."""
+        if not self.site.is_managed or self.front is None:
+            return False
+        return self.front.node.answer_to_console == "answer" and self.front.node.process.uptime_s > NEW_PROCESS_S
 
     def _keeps_request(self, server: Node) -> bool:
         """Whether a request for this server is tried on no other one.
