@@ -53,8 +53,12 @@ class ClientTally:
         """The summary with the requests up to this reading, because one stage can take hours."""
         return "; ".join(filter(None, (self._describe_requests(reading), *self._describe_writes())))
 
+    def count_until(self, reading: ServiceReading) -> ClientImpact:
+        """The requests from the start of the run up to this reading."""
+        return add_requests([self._earlier, compare_readings(self._first_reading, reading)])
+
     def _describe_requests(self, last_reading: ServiceReading) -> str:
-        whole = add_requests([self._earlier, compare_readings(self._first_reading, last_reading)])
+        whole = self.count_until(last_reading)
         notes = {note for period in (whole, *self._periods) for note in period.missing_data_notes}
         return replace(
             whole,

@@ -8,8 +8,9 @@ from console.base.values.outcome import Outcome
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_site, load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion, StageTask
+from console.change.values.client_impact import read_service
 from plugins.memory import world as get_memory
-from tests.simulation.judge.claims import Violation
+from tests.simulation.judge.claims import Period, Violation
 from tests.simulation.judge.losses import judge_switch_off
 from tests.simulation.judge.runbooks import judge_trial, judge_work
 from tests.simulation.operator.desk import PATIENCE_S, Desk
@@ -40,8 +41,11 @@ class RunbookOperator:
         begun_count = len(timeline.begun_faults)
         interruption_count = timeline.counts["interruption"]
         run = await RunbookRun.start(session, self, runbook, values, "a test")
+        tally = run.begin_tally()
         if await self._follow(run):
             timeline.counts[f"runbook {event.name}"] += 1
+        period = Period(before.now_s, before.now_s, timeline.world.now_s)
+        self._desk.judge_count(event.name, tally.count_until(read_service(session.snapshot)), period)
         if run.progress.outcome == Outcome.DONE:
             timeline.report(judge_work(event.name, before, timeline.world))
         if timeline.counts["interruption"] == interruption_count:
