@@ -44,7 +44,7 @@ SUDO_DENIED_REASON = api.Reason(
 NO_SUDO_NOTES = (
     "The user of the commands needs to read every file that `nginx -T` reads, keys included; or set `sudo = true`.",
     "The user of the commands needs to read every file that `nginx -T` reads, keys included, to write the files with "
-    "upstreams and their directories, and to signal nginx; or set `sudo = true`.",
+    "upstreams, and to signal nginx; or set `sudo = true`.",
 )
 """For reading, and for changes."""
 READ_SUDO_NOTE = (

@@ -9,11 +9,13 @@ import pytest
 from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
+from console.change.operations.balancers.pool_state import make_balancer_view
+from console.change.operations.balancers.reload_checks import check_loaded_changes
 from console.change.operations.pools.persist_option import LASTING_CHECK_NAME
 from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.session import Session
-from tests.change.engine.runs import confirm_as_person, finished, start_as_person
+from tests.change.engine.runs import confirm_as_person, finished, recover_as_person, start_as_person, stop_after_step
 from tests.change.memory_session import open_cluster_file
 from tests.live.haproxy import make_haproxy_command, send_command
 from tests.live.sites.processes import free_ports, run_process, short_folder, until
@@ -247,3 +249,29 @@ async def test_the_command_of_the_site_gets_the_reason_after_an_edit(site: Site)
         assert await finished(session.start(plan, confirmation)) is Outcome.DONE
     assert log.read_text() == "new kernel; $HOME 1\n"
     assert any("runs on its host" in note for note in plan.notes)
+
+
+async def test_an_interrupted_addition_by_reload_is_rolled_back_from_its_journal(site: Site) -> None:
+    site.write(with_setting("balance source"))
+    original = site.config.read_text()
+    site.restart()
+    async with site.open_console() as session:
+        run_id = await stop_after_step(session, 2, "add-server", "app4", hold=1)
+        assert "server app4" in site.config.read_text()
+        assert await finished(await recover_as_person(session, "undo", run_id)) is Outcome.DONE
+    assert (site.read_status("app4"), site.config.read_text()) == ("absent", original)
+
+
+async def test_a_reload_names_the_port_that_a_state_file_overrules(site: Site) -> None:
+    lines = "server-state-file {folder}/states\ndefaults\nload-server-state-from-file global\n"
+    text = HEAD.replace("defaults\n", lines) + SERVERS
+    site.write(text)
+    site.restart()
+    (site.folder / "states").write_text(send_command(site.folder / "admin", "show servers state"))
+    site.write(text.replace("app3 {2}", "app3 {3}"))
+    async with site.open_console() as session:
+        [warning] = check_loaded_changes(make_balancer_view(await session.refresh(), "lb1"))
+    assert (warning.is_harm, warning.actual) == (True, f"port {site.ports[3]} of app3, by {site.folder}/states")
+    site.restart()
+    states = send_command(site.folder / "admin", "show servers state")
+    assert f" {site.ports[2]} " in states
