@@ -77,6 +77,7 @@ class Site:
             store.put(HealthView(server=node.name, health=Health.UP), 0.0)
         snapshot = store.make_snapshot(0.0, AT)
         plans = [action.make_plan(snapshot, server, {}) for server in servers]
+        assert [check for plan in plans for check in plan.checks if check.unread_cause] == []
         plugins = SimpleNamespace(require_capability=lambda *_: self._plugin, get_balancer=lambda _: self._plugin)
         edits = []
         for step in (step for plan in plans for step in plan.steps):
@@ -91,6 +92,7 @@ class Site:
 @contextmanager
 def open_site(seed: int, monkeypatch: pytest.MonkeyPatch, copies: Path) -> Iterator[Site]:
     monkeypatch.setenv("TMPDIR", str(copies))
+    monkeypatch.setattr("plugins.haproxy.config_file.CHECK_TIMEOUT_S", 100.0)  # a busy machine is not the subject
     monkeypatch.setattr("plugins.haproxy.checker.DEFAULT_CHECKER", (programs.find_haproxy(), "-c", "-f", "{config}"))
     with short_folder() as folder, ExitStack() as running:
         site = Site(GeneratedFiles(seed, folder), running)
