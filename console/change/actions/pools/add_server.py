@@ -25,13 +25,13 @@ from console.change.actions.pools.model_server import (
 from console.change.actions.pools.peers import list_peer_backends
 from console.change.actions.pools.unmanaged import require_managed_balancer
 from console.change.actions.preparation import begin_with_preparation, make_preparation_steps
+from console.change.operations.balancers.reload_operations import EditAndReload
 from console.change.operations.nodes.preparation import restarts_new_node
 from console.change.operations.nodes.prepare_option import PREPARE_PARAMETER, select_resume_parameters
 from console.change.operations.pools.abilities import check_capabilities, check_drains_are_kept
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec, to_backend_server
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER, must_last
-from console.change.operations.pools.reload_operations import EditAndReload
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold

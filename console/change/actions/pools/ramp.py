@@ -5,6 +5,11 @@ from msgspec.structs import replace
 from console.base.values.text import join_names
 from console.change.actions.pools.reloads import RELOAD_TIMEOUT_S, describe_reloads, invert
 from console.change.actions.pools.servers import make_admin_state_step
+from console.change.operations.balancers.reload_operations import (
+    AddServersByReload,
+    DeleteServersByReload,
+    EditAndReload,
+)
 from console.change.operations.pools.abilities import can_drain
 from console.change.operations.pools.join_proofs import (
     PassesHealthChecks,
@@ -21,7 +26,6 @@ from console.change.operations.pools.operations import (
     SetWeights,
 )
 from console.change.operations.pools.proofs import HasAdminState, format_backends
-from console.change.operations.pools.reload_operations import AddServersByReload, DeleteServersByReload, EditAndReload
 from console.change.values.operation import Operation
 from console.change.values.plan import Step
 from console.cluster.snapshot import Admin, Snapshot

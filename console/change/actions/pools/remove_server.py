@@ -9,12 +9,16 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.peers import list_peer_backends
 from console.change.actions.pools.unmanaged import require_managed_balancer
+from console.change.operations.balancers.reload_operations import (
+    AddServersByReload,
+    DeleteServersByReload,
+    EditAndReload,
+)
 from console.change.operations.pools.abilities import check_drains_are_kept
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.operations.pools.operations import AddServers, DeleteServers, ServerSpec, to_backend_server
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER
-from console.change.operations.pools.reload_operations import AddServersByReload, DeleteServersByReload, EditAndReload
 from console.change.operations.pools.session_wait import make_session_wait_step
 from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Action, ParameterValue, ReverseAction

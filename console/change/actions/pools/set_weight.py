@@ -10,11 +10,11 @@ from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
 from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.pools.unmanaged import require_managed_balancer
+from console.change.operations.balancers.reload_operations import EditAndReload, SetWeightsByReload
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer, SetWeights, to_backend_server
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.operations.pools.proofs import HasWeight
-from console.change.operations.pools.reload_operations import EditAndReload, SetWeightsByReload
 from console.change.values.action import (
     Action,
     CurrentParameterValue,
