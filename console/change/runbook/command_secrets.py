@@ -22,7 +22,7 @@ HARMLESS_PATTERN = re.compile(
     | (?<![\w-]) (?: [0-9a-f]{40} | (?<=sha256:)[0-9a-f]{64} ) (?![\w-]) (?#a commit or an image)
     """
 )
-OWN_OPTION_PATTERN = re.compile(r"(?<![\w-])(?:(?:sudo|runuser)(?: -[A-Za-z])*? -u |mkdir -p |--?u(?:ser)? \d+:\d+\b)")
+OWN_OPTION_PATTERN = re.compile(r"(?<![\w-])(?:(?:sudo|runuser)(?: -[A-Za-z])*? -u |mkdir -p |--?(?:u|user) \d+:\d+\b)")
 """Options that have the letters of a login, but name a user of the host or nothing at all."""
 HEADER_PATTERN = re.compile(rf"(?i)(?:authorization|cookie): ?(?:\w+[ =])?{re.escape(SECRET_MASK)}(?=[\"'])")
 """A header whose value has been taken out. The masking would hide the rest of its line."""

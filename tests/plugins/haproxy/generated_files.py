@@ -16,7 +16,7 @@ OPTIONS = (
     *("maxconn 50", "weight 7", "cookie disabled", "cookie 'a#b'", 'cookie "c d"', "slowstart 1s", "backup"),
     *("enabled", "disabled", '"disabled"', "disabled enabled", "inter 5s " * 12 + f"cookie {'x' * 200}"),
 )
-COMMENTS = ("", "", " # rack a", "\t# disabled", "# it's caf\udce9", " # ü\x0c", "  ")
+COMMENTS = ("", "", " # rack a", "\t# disabled", "# it's gr\udcfcn", " # ü\x0c", "  ")
 STATE_LINE = "0 app{case} 0 {server} - 2 {flags} 1 1 0 1 0 0 0 0 0 0 - 80 -\n"
 
 

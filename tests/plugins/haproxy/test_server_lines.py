@@ -155,7 +155,7 @@ def test_a_line_that_is_not_understood_has_a_cause_and_leaves_the_others_alone(
     [
         "server\tapp1 10.0.0.1:80\tcheck\t# rack a",
         f"server app1 10.0.0.1:80 ca-file /{'x' * 400}",
-        "server app1 10.0.0.1:80 cookie disabled # caf\udce9 \x0c ␉ ⟦41⟧",
+        "server app1 10.0.0.1:80 cookie disabled # gr\udcfcn \x0c ␉ ⟦41⟧",
         "server app1 10.0.0.1:80 disabled enabled",
     ],
     ids=["tabs", "long", "strange characters", "both words"],

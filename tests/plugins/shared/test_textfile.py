@@ -111,11 +111,11 @@ async def test_a_kill_after_any_program_leaves_one_whole_text(
 
 
 async def test_other_encodings_are_kept_on_request(disk: Disk) -> None:
-    disk.write(b"# caf\xe9\nold\n")
+    disk.write(b"# gr\xfcn\nold\n")
     latin = TextFile("lb1", LocalShell(), str(disk.path), keeps_bytes=True)
     text = await latin.read()
     await latin.replace(text, text.replace("old", "newer"))
-    assert disk.reads() == b"# caf\xe9\nnewer\n"
+    assert disk.reads() == b"# gr\xfcn\nnewer\n"
 
 
 async def test_it_is_restored_to_the_byte(disk: Disk) -> None:

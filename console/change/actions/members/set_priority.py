@@ -205,7 +205,9 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     member = before.find_member(plan.target)
     if member is None:
         return None
-    parameters = {"priority": member.priority} if member.votes else {"priority": 0.0, "vote": REMOVE}
+    parameters: dict[str, ParameterValue] = {"priority": member.priority}
+    if not member.votes:
+        parameters["vote"] = REMOVE
     return ReverseAction(action=plan.action, target=plan.target, parameters=tuple(parameters.items()))
 
 
