@@ -33,14 +33,14 @@ def check_database_of_new_server(draft: Draft) -> Iterator[Remark]:
     if own is None:
         return
     peers = [access for access in answers if access is not own]
-    check = Check(name=f"connection string of {name}", ok=False, actual="", expected="names a member")
+    fix = f"write the members into the application's settings on {name}, and restart it there"
+    check = Check(name=f"connection string of {name}", ok=False, actual="", expected="names a member", fix=fix)
     do_peers_name_hosts = any(string.addresses for peer in peers for string in peer.strings)
     if any(_leads_to_replica_set(snapshot, own, string, peers) for string in own.strings):
-        yield replace(check, ok=True, actual="names the replica set")
+        yield replace(check, ok=True, actual="names the replica set", fix="")
     elif addresses := [address for string in own.strings for address in string.addresses]:
         actual = f"names only {join_names(addresses)}, so its writes would not reach the replica set"
-        fix = f"write the members into the application's settings on {name}, and restart it there"
-        yield Lead(replace(check, actual=actual, fix=fix))
+        yield Lead(replace(check, actual=actual))
     elif own.strings_problem or do_peers_name_hosts:
         problem = own.strings_problem or own.paths_problem or "no hosts were found in its files"
         actual = f"not checked, so {name} may write to another database: {problem}"

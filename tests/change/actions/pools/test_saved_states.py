@@ -20,7 +20,7 @@ def make_plan(snapshot: Snapshot, name: str, **given: Any) -> Plan:
 
 
 def with_file(running: Admin, saved: Admin, **fields: Any) -> Snapshot:
-    return with_pools(calm(), "app2", admin=running, saved=SavedState(path="/state", admin=saved, **fields))
+    return with_pools(calm(), "app2", admin=running, sessions=0, saved=SavedState(path="/state", admin=saved, **fields))
 
 
 @pytest.mark.parametrize(("running", "saved"), [(Admin.READY, Admin.DRAIN), (Admin.MAINT, Admin.READY)])
