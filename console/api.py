@@ -117,6 +117,7 @@ from console.cluster.snapshot.commands import CommandHost as CommandHost
 from console.cluster.snapshot.commands import CommandState as CommandState
 from console.cluster.snapshot.preparation import Corrections as Corrections
 from console.cluster.snapshot.preparation import FileCopy as FileCopy
+from console.cluster.snapshot.preparation import FileEdit as FileEdit
 from console.cluster.snapshot.preparation import NeededFile as NeededFile
 from console.cluster.snapshot.preparation import Instruction as Instruction
 from console.cluster.snapshot.preparation import Preparation as Preparation

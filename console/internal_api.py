@@ -4,6 +4,7 @@ These names can change in any version. A new helper belongs here, because each n
 """
 
 from console.base.system.proxy_protocol import ProxyProtocol as ProxyProtocol
+from console.base.system.proxy_protocol import open_proxied_connection as open_proxied_connection
 from console.base.values.address import is_loopback as is_loopback
 from console.base.values.address import join_address as join_address
 from console.base.values.reason import TUNNEL_FAILURES as TUNNEL_FAILURES

@@ -10,6 +10,6 @@ def test_the_released_file_is_ours_and_is_read_completely() -> None:
     text = (Path(__file__).parent / "released/0.4.0/servers.state").read_text()
     assert OWNER_MARK in text.splitlines()
     assert parse_state_lines(text) == {
-        ("app", "app1"): StateLine(Admin.DRAIN, 443),
+        ("app", "app1"): StateLine(Admin.DRAIN, 443, is_drained=True),
         ("app", "app2"): StateLine(Admin.MAINT, 443, is_stopped=True),
     }

@@ -19,6 +19,6 @@ def test_each_load_balancer_loads_a_state_file_of_its_own_or_none(tmp_path: Path
         settings = [line.strip() for line in lines if "server-state" in line]
         if with_state_files:
             assert settings == [f"server-state-file {path}", "load-server-state-from-file global"]
-            assert path.read_text().splitlines() == [FORMAT_VERSION, OWN_FILE_SUFFIX, OWNER_MARK]
+            assert path.read_text().splitlines() == [FORMAT_VERSION, OWNER_MARK]
         else:
             assert (settings, path.exists()) == ([], False)

@@ -9,7 +9,6 @@ import threading
 from contextlib import suppress
 from typing import Any, Protocol
 
-from console.base.system.proxy_protocol import ProxyProtocol, make_proxy_header
 from console.base.system.waiting import wait_for_shared
 from console.base.values.address import is_ip
 
@@ -69,14 +68,12 @@ class OpensSockets(Protocol):
 
 
 async def open_connection(
-    host: str, port: int, *, tunnel: OpensSockets | None = None, proxy_protocol: ProxyProtocol = "", **options: Any
+    host: str, port: int, *, tunnel: OpensSockets | None = None, **options: Any
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """As `asyncio.open_connection`, through `Context.tunnel` if it is given.
 
     Also with several addresses, the error shows whether one of them refused.
     """
-    if proxy_protocol:
-        return await _open_with_proxy_header(host, port, tunnel, proxy_protocol, **options)
     if tunnel:
         if options.get("ssl"):
             options.setdefault("server_hostname", host)
@@ -90,19 +87,3 @@ async def open_connection(
             raise
     number = errno.ECONNREFUSED if errno.ECONNREFUSED in numbers else numbers[-1]
     raise OSError(number, os.strerror(number))
-
-
-async def _open_with_proxy_header(
-    host: str, port: int, tunnel: OpensSockets | None, version: ProxyProtocol, **tls_options: Any
-) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """The header comes before the TLS handshake. The addresses at the other end of a tunnel are unknown."""
-    reader, writer = await open_connection(host, port, tunnel=tunnel)
-    source, target = (None if tunnel else writer.get_extra_info(name) for name in ("sockname", "peername"))
-    try:
-        writer.write(make_proxy_header(version, source, target))
-        if context := tls_options.pop("ssl", None):
-            await writer.start_tls(context, **{"server_hostname": host, **tls_options})
-    except BaseException:
-        writer.transport.abort()
-        raise
-    return reader, writer

@@ -5,8 +5,8 @@ import re
 import ssl
 from pathlib import Path
 
-from console.base.system.proxy_protocol import ProxyProtocol
-from console.base.system.resolver import OpensSockets, open_connection
+from console.base.system.proxy_protocol import ProxyProtocol, open_proxied_connection
+from console.base.system.resolver import OpensSockets
 
 APPLICATION_PROTOCOLS = ["http/1.1", "\r\n\r\n"]
 """The empty line makes an HTTP server without TLS reject the handshake at once, and not wait for more headers."""
@@ -39,8 +39,8 @@ async def fetch_certificate(
     context.verify_mode = ssl.CERT_NONE
     context.set_alpn_protocols(APPLICATION_PROTOCOLS)
     try:
-        _, writer = await open_connection(
-            host, port, tunnel=tunnel, proxy_protocol=proxy_protocol, ssl=context, server_hostname=name
+        _, writer = await open_proxied_connection(
+            host, port, proxy_protocol, tunnel=tunnel, ssl=context, server_hostname=name
         )
     except ssl.SSLError as error:
         return b"" if re.search(TLS_ALERT_PATTERN, error.reason or "") else None

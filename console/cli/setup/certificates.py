@@ -9,8 +9,7 @@ from pathlib import Path
 
 from cryptography import x509
 
-from console.base.system.proxy_protocol import ProxyProtocol
-from console.base.system.resolver import open_connection
+from console.base.system.proxy_protocol import ProxyProtocol, open_proxied_connection
 from console.base.system.tls import fetch_certificate, format_fingerprint, make_client_context
 from console.base.values.immutable import Immutable
 from console.cli.common.settings import UsageError
@@ -87,8 +86,8 @@ class CertificateTester:
     async def _verify(self, address: str, port: int, name: str, context: ssl.SSLContext, proxy: ProxyProtocol) -> str:
         """Why the certificate is rejected; empty: it is valid. Raises OSError."""
         try:
-            _, writer = await open_connection(
-                address, port, tunnel=self._tunnel, proxy_protocol=proxy, ssl=context, server_hostname=name
+            _, writer = await open_proxied_connection(
+                address, port, proxy, tunnel=self._tunnel, ssl=context, server_hostname=name
             )
         except ssl.SSLCertVerificationError as error:
             return error.verify_message.removesuffix(".")

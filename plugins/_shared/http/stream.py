@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 import h11
 from msgspec.structs import replace
 
-from console.api import Health, Immutable, Reason, ReasonCode, Tunnel, format_fingerprint, open_connection
-from console.internal_api import ProxyProtocol
+from console.api import Health, Immutable, Reason, ReasonCode, Tunnel, format_fingerprint
+from console.internal_api import ProxyProtocol, open_proxied_connection
 from plugins._shared.http.settings import MAX_BODY_BYTES, RequestError, Response
 
 MAX_HEADER_BYTES = 64 * 1024
@@ -56,7 +56,7 @@ async def send_request(
     data = request.encode(connection)
     started_s = time.monotonic()
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
-    reader, writer = await open_connection(host, port, tunnel=tunnel, proxy_protocol=proxy_protocol, **options)
+    reader, writer = await open_proxied_connection(host, port, proxy_protocol, tunnel=tunnel, **options)
     try:
         if pinned_fingerprints:
             _require_pinned(writer.get_extra_info("ssl_object"), pinned_fingerprints)
