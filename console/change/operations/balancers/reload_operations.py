@@ -42,7 +42,7 @@ class EditAndReload(Immutable, tag="EditAndReload"):
     def inverse(self) -> EditAndReload:
         return EditAndReload(tuple(edit.inverse for edit in self.edits))
 
-    async def apply(self, plugins: PluginInstances, is_loaded: Expectation) -> None:
+    async def send(self, plugins: PluginInstances, is_loaded: Expectation) -> None:
         """If the reload is refused, the old lines return. Raises Refused or Unclear."""
         view = await plugins.get_balancer(self.balancer).look()
         if view.health is not Health.UP:
@@ -158,7 +158,7 @@ async def _apply_all(
     best_effort: bool,
 ) -> None:
     """One load balancer after the other, so that a fault of a reload reaches only one."""
-    await apply_in_order((reload.apply(plugins, is_loaded) for reload in reloads), best_effort)
+    await apply_in_order((reload.send(plugins, is_loaded) for reload in reloads), best_effort)
     await at_run_time.apply(plugins)
 
 
