@@ -515,6 +515,7 @@ def with_verified_services(snapshot: Snapshot) -> Snapshot:
     ended = (Inspection(request=InspectionRequest(InspectionTopic(test), name)) for test in HostTest for name in names)
     queries = [AccessQuery(stopped_node=name) for name in ("", *names)]
     queries += [AccessQuery(new_addresses=(spare.address,)) for spare in snapshot.spare_members]
+    queries += [AccessQuery(new_server=name) for name in names]
     asked = (Inspection(request=AccessQuestion(query=query).request) for query in queries)
     joins = (Inspection(request=kind(n).request) for kind in (NewMemberQuestion, NewServerQuestion) for n in names)
     writes = (Inspection(request=LongWritesQuestion(m.address).request) for m in snapshot.replica_set.members)
