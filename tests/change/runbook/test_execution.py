@@ -119,8 +119,9 @@ async def test_resuming_an_interrupted_change_does_not_repeat_the_previous_one(t
         await session.run.wait()
     async with memory_session(tmp_path, name="between") as (session, world):
         world.command_log.clear()
-        _, moments = await gone(session, Says(), run.progress.id)
-        assert not [moment.message for moment in moments if moment.kind == "check" and not moment.task]
+        resumed, moments = await gone(session, Says(), run.progress.id)
+        notices = [moment.message for moment in moments if moment.kind == "check" and not moment.task]
+        assert notices == resumed.progress.result_notes
         assert [line for line in world.command_log if "app/app1 weight 0" in line] == []
 
 
@@ -129,8 +130,9 @@ async def test_a_stage_that_another_operator_rolled_back_runs_again(tmp_path: Pa
         first, _ = await gone(session, Says(lambda task: task.key != "2/app1/3"))
         back = session.start(session.make_plan("set-weight", "app1"), Confirmation("another operator"))
         await back.wait()
-        _, moments = await gone(session, Says(), first.progress.id)
-        [again] = [moment.message for moment in moments if moment.kind == "check" and not moment.task]
+        resumed, moments = await gone(session, Says(), first.progress.id)
+        again, *notes = [moment.message for moment in moments if moment.kind == "check" and not moment.task]
+        assert notes == resumed.progress.result_notes
         assert again.startswith("Set the weight of app1 to 0 (stage 2.1 for app1) is no longer in effect: ")
         assert told(moments, "done")[:3] == ["2/app1/1", "2/app1/2", "2/app1/3"], "the checks of that time are kept too"
 
