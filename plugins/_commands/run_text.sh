@@ -9,6 +9,10 @@ elif printf %s "$1" | grep -Eq '(^|[^|])[|]([^|]|$)'; then
   exit 126
 fi
 
+# Unlike sh, bash turns `set -e` off within `$(…)`.
+# shellcheck disable=SC3044
+shopt -s inherit_errexit 2>/dev/null
+
 # It always ends with SIGPIPE, which would fail its pipeline.
 yes() { command yes "$@" 2>/dev/null || :; }
 

@@ -132,6 +132,7 @@ def test_a_complete_run_is_in_the_journal(tmp_path: Path, folder: Path, memory: 
         ("done", "1"),
         ("stage", "2"),
         ("done", "2"),
+        ("check", ""),  # that the server had too few requests to be measured
         ("finished", ""),
     ]
     _, told, _ = watchkeeper(tmp_path, "runbook", "report", moments[0]["runbook_run"])
@@ -177,7 +178,7 @@ def test_the_journal_shows_the_records_of_a_runbook_in_one_short_line_each(
         "stage reached  stage 2",
         "runbook replied  stage 2  continue  Set the weight of app1 to 50",
         "stage ended  stage 2  done",
-        "runbook finished  done",
+        "runbook finished  done  Not measured: whether app1 serves clients, because too few requests were counted",
     ]
 
 

@@ -45,7 +45,6 @@ from console.cluster.routing.serving import (
     group_by_state,
     is_serving,
     list_standby_backups,
-    may_serve_clients,
 )
 from console.cluster.routing.virtual_addresses import is_faulty_standby
 from console.cluster.site_model.readings import is_down
@@ -392,7 +391,8 @@ def _find_backends_with(
 
 
 def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
-    return any(may_serve_clients(server, entry) and not entry.backup for server, entry in entries)
+    # A server of unknown health that gets traffic may still answer: server-unknown reports it.
+    return any(entry.serving and not entry.backup and server.health is not Health.DOWN for server, entry in entries)
 
 
 @register_diagnosis(

@@ -22,12 +22,6 @@ def is_serving(server: AppServer, entry: PoolMember) -> bool:
     return server.health is Health.UP and is_used and not is_faulty_or_full(server, entry)
 
 
-def may_serve_clients(server: AppServer, entry: PoolMember) -> bool:
-    """It gets requests, and either does not fail its own health check, or is seen to answer clients all the same."""
-    has_successes = entry.traffic is not None and entry.traffic.served > 0 and not entry.fault
-    return entry.serving and (server.health is not Health.DOWN or has_successes)
-
-
 def is_faulty_or_full(server: AppServer, entry: PoolMember) -> bool:
     return entry.saturated or find_fault(server, entry) is not None
 

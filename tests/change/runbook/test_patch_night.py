@@ -78,7 +78,7 @@ async def test_an_automatic_reboot_says_why(tmp_path: Path, hosts: SimulatedHost
     hosts.work = install_kernel
     async with open_site(tmp_path) as session:
         _, moments = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3"))
-    [reason] = (moment.message for moment in moments if moment.kind == "check" and moment.message)
+    [reason] = (moment.message for moment in moments if moment.kind == "check" and moment.task and moment.message)
     assert re.fullmatch(r"a reboot is due: kernel \S+ is installed, but \S+ runs", reason)
 
 

@@ -162,6 +162,7 @@ def is_alive(pid: str) -> bool:
         ("false && echo a\necho b", 1, ""),
         ("false | cat\necho b", 1, ""),
         ("false | cat && echo b", 1, ""),
+        ("name=$(false; echo a)\necho b", 1, ""),
         ("false || echo a\nif false; then\n  echo b\nfi\necho c", 0, "a c"),
         ("cd /usr\nname=a\necho $PWD $name $# \\\n  b &&\n  echo 'c\nd'", 0, "/usr a 0 b c d"),
         ("cat <<END\na\nEND\nfor each in b c\ndo echo $each\ndone", 0, "a b c"),
