@@ -58,8 +58,10 @@ class _Trial:
         """Whether it has served as its peers do in this period. Errors that they all have do not count against it."""
         result = self.period.judge(snapshot)
         traffic = self.period.count_requests(snapshot)
-        shares_errors = traffic.answered >= PERIOD_REQUESTS and traffic.failed > 0 and traffic.served > traffic.refused
-        return result is Trial.PASSED or (result is Trial.UNDECIDED and shares_errors)
+        if result is not Trial.UNDECIDED:
+            return result is Trial.PASSED
+        has_served_many = traffic.answered >= PERIOD_REQUESTS and traffic.served > traffic.refused
+        return has_served_many and self.period.shares_errors(snapshot)
 
     def has_bad_signs(self, snapshot: Snapshot) -> bool:
         """Whether something speaks against the server, although it has not failed."""

@@ -65,7 +65,20 @@ class ReturnedServer(Immutable, kw_only=True):
         """Whether an undecided trial has more against it than too few requests, so that waiting will decide it."""
         entries = self._list_entries(snapshot)
         own = self._count(entries)
-        return bool(own.failed or own.retried) or 4 * own.served < 3 * own.succeeded or _has_undecided_refusals(entries)
+        if own.failed or own.retried or _has_undecided_refusals(entries):
+            return True
+        refuses_many = 4 * own.served < 3 * own.succeeded
+        # A request that hangs is counted as an error only at the load balancer's timeout.
+        peers = self._count(self._list_peers(snapshot, entries))
+        leaves_many_unanswered = Symptom.WAITING in list_worse_outcomes(peers, own)
+        return refuses_many or leaves_many_unanswered
+
+    def shares_errors(self, snapshot: Snapshot) -> bool:
+        """Whether it has errors as its peers have, and does no worse than they do in any other way."""
+        entries = self._list_entries(snapshot)
+        own = self._count(entries)
+        peers = self._count(self._list_peers(snapshot, entries))
+        return bool(own.failed and peers.failed) and not any(list_worse_outcomes(peers, own))
 
     def describe_failure(self, snapshot: Snapshot) -> str:
         """Why clients would be served better without it; empty if they would not."""
