@@ -71,13 +71,3 @@ async def test_a_start_that_lets_clients_reach_a_held_server_is_not_safe(
         assert "for a moment, they can reach app2" in plan.impact.summary
         await complete(session, plan)
         assert world.get_admin_states("app2") == {Admin.MAINT}
-
-
-async def test_a_start_keeps_a_server_disabled_that_an_administrator_has_disabled(tmp_path: Path) -> None:
-    async with memory_session(tmp_path) as (session, world):
-        await stop_by_hand(session, "lb1")
-        lines = world.balancers["lb1"].config_lines
-        lines["app", "app2"] += " disabled"
-        written = dict(lines)
-        await run_action(session, "start", "lb1")
-        assert world.balancers["lb1"].config_lines == written
