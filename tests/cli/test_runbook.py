@@ -138,7 +138,7 @@ def test_a_complete_run_is_in_the_journal(tmp_path: Path, folder: Path, memory: 
     _, told, _ = watchkeeper(tmp_path, "runbook", "report", moments[0]["runbook_run"])
     lines = told.splitlines()
     assert lines[0] == "# Weights"
-    assert "- outcome: **done**" in lines
+    assert any(line.startswith("- outcome: **done**") and "Not measured" in line for line in lines)
     assert "- parameters: weight = 50" in lines
     assert [line for line in lines if line.startswith("## ")] == [
         "## 1 all is well",

@@ -269,7 +269,7 @@ CASES = {
     "the standby lacks the last server of a backend": (
         Site(admin_servers=("app1",)),
         [
-            Act("add-server", "app9", {"hold": "1s", **TEMPORARY}),
+            Act("add-server", "app9", {"hold": "1s", "like": "app1", **TEMPORARY}),
             Fault("power cut", "lb2", 5),
             Wait(12),
             Fault("crash", "app1"),
@@ -280,7 +280,7 @@ CASES = {
     "a move to a standby that has only the failing server": (
         Site(admin_servers=("app1",)),
         [
-            Act("add-server", "app9", {"hold": "1s", **TEMPORARY}),
+            Act("add-server", "app9", {"hold": "1s", "like": "app1", **TEMPORARY}),
             Fault("errors", "app1"),
             Wait(12),
             Act("reload", "lb2"),

@@ -180,7 +180,8 @@ class Desk:
         async for event in run.follow():
             gains |= list_assets(run.plan.target, world)
             if event.kind is EventKind.STEP_STARTED:
-                step_times_s.append(world.now_s)
+                if event.step:  # the others are notices from before the checks
+                    step_times_s.append(world.now_s)
                 self.timeline.count_step()
             if event.choices:
                 run.answer("end-sessions" if "end-sessions" in event.choices else event.choices[-1])
