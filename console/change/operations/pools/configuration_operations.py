@@ -12,7 +12,7 @@ from console.change.operations.pools.operations import (
 )
 from console.change.values.operation import Operation
 from console.cluster.prediction import replace_named
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import PoolMember, Snapshot
 from console.ports.protocols import LineChange, Persists
 from console.watch.instances.plugin_instances import PluginInstances
 
@@ -60,7 +60,7 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         written = {edit.location for edit in self.edits if edit.before is None}
         for edit in self.edits:
-            snapshot = _predict_line(snapshot, edit)
+            snapshot = _predict_line(_predict_written_weight(snapshot, edit), edit)
             if edit.after is None:
                 snapshot = mark_server_missing(snapshot, edit.location, missing=False)
         return update_pool_members(
@@ -73,6 +73,21 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
             change = LineChange(line.location.backend, line.location.server, line.before, line.after)
             changes.setdefault(line.location.balancer, []).append(change)
         return changes
+
+
+def _predict_written_weight(snapshot: Snapshot, edit: LineEdit) -> Snapshot:
+    """The snapshot in which the configuration has the running weight of the entry, if the edit writes that."""
+    location = edit.location
+    backend = snapshot.find_backend(location.balancer, location.backend)
+    line = backend.line_written(location.server) if backend else None
+    if line is None:
+        return snapshot
+
+    def write_weight(key: BackendServer, entry: PoolMember) -> PoolMember:
+        is_written = key == location and edit.after == line.format_with_weight(entry.weight)
+        return replace(entry, written_weight=entry.weight) if is_written else entry
+
+    return update_pool_members(snapshot, write_weight)
 
 
 def _predict_line(snapshot: Snapshot, edit: LineEdit) -> Snapshot:
