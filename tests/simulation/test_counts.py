@@ -15,4 +15,4 @@ TALLY_BY_TIME = {tick / 2: Tally(answered=10 * tick, failed=3 * tick) for tick i
     [(Count(800, 240), False), (Count(800, 0), True), (Count(800, 400), True), (Count(400, 240), True)],
 )
 def test_a_count_must_be_that_of_the_clients(count: Count, is_wrong: bool) -> None:
-    assert any(judge_count("restart", count, Period(10.0, 10.0, 50.0), TALLY_BY_TIME)) is is_wrong
+    assert any(judge_count("restart", count, Period(10.0, 10.0, 50.0, 50.0), TALLY_BY_TIME)) is is_wrong

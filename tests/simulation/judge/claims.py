@@ -48,6 +48,8 @@ class Period:
 
     start_s: float
     first_step_s: float
+    last_step_s: float
+    """When its last step has ended. A drill then goes on with a measurement of its own."""
     end_s: float
 
 

@@ -23,7 +23,7 @@ def judge_count(
         return tally_by_time[max(0.0, time_s)]
 
     around = get_tally(period.end_s) - get_tally(period.start_s - READING_DELAY_S)
-    during = get_tally(max(period.first_step_s, period.end_s - READING_DELAY_S)) - get_tally(period.first_step_s)
+    during = get_tally(max(period.first_step_s, period.last_step_s - READING_DELAY_S)) - get_tally(period.first_step_s)
     if around.uncounted_tick_count:
         return
     comparisons = (

@@ -179,11 +179,12 @@ class Desk:
         impatience = asyncio.get_running_loop().call_later(PATIENCE_S, self.interrupt)
         async for event in run.follow():
             gains |= list_assets(run.plan.target, world)
+            if event.step and event.kind in (EventKind.STEP_STARTED, EventKind.STEP_VERIFIED, EventKind.UNDONE):
+                step_times_s.append(world.now_s)
             if event.kind is EventKind.STEP_STARTED:
-                if event.step:  # the others are notices from before the checks
-                    step_times_s.append(world.now_s)
                 self.timeline.count_step()
             if event.choices:
                 run.answer("end-sessions" if "end-sessions" in event.choices else event.choices[-1])
         impatience.cancel()
-        return gains, Period(start_s, min(step_times_s, default=world.now_s), world.now_s)
+        step_times_s = step_times_s or [world.now_s]
+        return gains, Period(start_s, step_times_s[0], step_times_s[-1], world.now_s)

@@ -44,7 +44,7 @@ class RunbookOperator:
         tally = run.begin_tally()
         if await self._follow(run):
             timeline.counts[f"runbook {event.name}"] += 1
-        period = Period(before.now_s, before.now_s, timeline.world.now_s)
+        period = Period(before.now_s, before.now_s, timeline.world.now_s, timeline.world.now_s)
         self._desk.judge_count(event.name, tally.count_until(read_service(session.snapshot)), period)
         if run.progress.outcome == Outcome.DONE:
             timeline.report(judge_work(event.name, before, timeline.world))
