@@ -62,7 +62,8 @@ class Member:
     def tick(self) -> None:
         process = self.node.process
         self.silence_s = {"answer": 0.0, "refusal": ELECTION_TIMEOUT_S}.get(process.answer, self.silence_s + TICK_S)
-        self.freeze_left_s = self.freeze_left_s - TICK_S if process.is_running else 0.0
+        is_same_process = process.is_running and process.start_left_s <= 0  # a restart can fit between two ticks
+        self.freeze_left_s = self.freeze_left_s - TICK_S if is_same_process else 0.0
         self.is_locked = self.is_locked and process.is_running
         self.lag_s = self.lag_s + TICK_S if self.is_locked else 0.0
 
