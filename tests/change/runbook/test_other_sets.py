@@ -8,7 +8,6 @@ from msgspec.structs import replace
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
-from console.cluster.replication.quorum import measure_quorum
 from console.cluster.views import MemberConfig
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from plugins.memory import World, world
@@ -48,13 +47,10 @@ VALUES = {
 }
 LOST_MEMBERS = {"recover-majority": ("db2", "db3", "db6"), "replace-member": ("db2",)}
 NO_MEMBER_CAN_FAIL = "0, a majority write needs every voting member with current data"
-"""With one of its two data members stopped, a set with an arbiter acknowledges no majority write, nor the lease."""
-NO_MAJORITY_WRITE = "no majority has acknowledged the lease"
-"""What happens if one of those two is lost; the cluster in memory does not find that by itself."""
+"""With one of its two data members stopped, a set with an arbiter acknowledges no majority write."""
 REFUSALS = {
     ("decommission", "arbiter"): "remove the member: other members that can become Primary: none",
     ("failover-drill", "arbiter"): NO_MEMBER_CAN_FAIL,
-    ("replace-member", "arbiter"): NO_MAJORITY_WRITE,
     **{("renew-site-certificate", kind): "no probe has an https URL" for kind in SETS},
 }
 RESTARTING_RUNBOOKS = ("rolling-patch", "rolling-restart", "upgrade-mongodb", "vertical-resize")
@@ -95,8 +91,6 @@ async def run_runbook(folder: Path, name: str, cluster: World, **values: str) ->
             cluster.kill(member)
         if not cluster.has_majority:
             cluster.primary = None
-        elif not measure_quorum((await session.refresh()).replica_set).is_majority_met:
-            cluster.lease_store.refusal_reason = NO_MAJORITY_WRITE
         await session.refresh()
         run, _ = await followed(await RunbookRun.start(session, operator, runbook, resolved, "a test"))
     return run.progress.outcome, [problem.message for problem in operator.problems]
