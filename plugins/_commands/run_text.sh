@@ -16,27 +16,36 @@ shopt -s inherit_errexit 2>/dev/null
 # It always ends with SIGPIPE, which would fail its pipeline.
 yes() { command yes "$@" 2>/dev/null || :; }
 
-# `set -e` alone goes on after the line `false && true`. This function fails after it.
-end_of_line() { return $?; }
+# Whether a command ends between the texts $1 and $2: another command may follow there, and nonsense may not.
+# Within quotes, a comment or a here-document, both may.
+is_command_end() {
+  "$0" -n -c "$1; (exit \$?)$2" && ! "$0" -n -c "$1; && ;$2"
+} 2>/dev/null
 
-# Only the shell knows where a line is complete: there, a brace could close a group.
-add_line_ends() (
+# `set -e` alone goes on after `false && true`, but not after a subshell that ends with the same code.
+add_failure_tests() (
+  end='[;#
+]'
   rest="$1
-" lines=
+" head=
   while [ -n "$rest" ]; do
-    lines="$lines${rest%%
-*}
-"
-    rest=${rest#*
-}
-    if "$0" -n -c "{ :
-$lines}" 2>/dev/null; then
-      printf '%send_of_line\n' "$lines"
-      lines=
-    fi
+    # shellcheck disable=SC2295 # it is a pattern
+    words=${rest%%$end*}
+    rest=${rest#"$words"}
+    separator=${rest%"${rest#?}"}
+    rest=${rest#?}
+    case $words$separator in
+      *[[:blank:]]'#') separator=${words#"${words%?}"}'#' words=${words%?} ;;
+      *'#') head=$head$words$separator && continue ;;
+    esac
+    if is_command_end "$head$words" "$separator$rest"; then words="$words; (exit \$?)"; fi
+    head=$head$words$separator
   done
-  printf %s "$lines"
+  printf %s "$head"
 )
 
-text=$(add_line_ends "$1") || exit
+case $1 in
+  *'&&'* | *'!'*) text=$(add_failure_tests "$1") || exit ;;
+  *) text=$1 ;;
+esac
 eval "unset text; set -e --; $text"
