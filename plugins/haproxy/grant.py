@@ -11,6 +11,7 @@ from console.api import Permission, ScriptStep, Use
 from plugins._shared.host.facts import LoginName, ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.processes import Processes, ProcessListError
+from plugins._shared.host.scripts import REPLACE_FILE_PATH
 
 from .runtime import RuntimeApi
 from .sockets import REQUIRED_SOCKET_LEVELS
@@ -46,6 +47,7 @@ async def add_script_step(
         name="haproxy",
         description=DESCRIPTION,
         functions_path=str(Path(__file__).with_suffix(".sh")),
+        library_paths=(REPLACE_FILE_PATH,),
         arguments=(*paths, REQUIRED_SOCKET_LEVELS[use]),
     )
     return tuple(item if item.step else replace(item, step=step, user=user) for item in permissions)

@@ -193,13 +193,11 @@ load_new_config() {
     fail "HAProxy did not load the new configuration, so $config was restored: see journalctl -u $unit"
 }
 
-# Atomically, and with the owner, mode and labels of the old file.
 replace_config() {
-    cp -a "$config" "$config.watchkeeper-grant"
-    cat "$1" >"$config.watchkeeper-grant"
-    touch -r "$1" "$config.watchkeeper-grant"
-    sync "$config.watchkeeper-grant"
-    mv -f "$config.watchkeeper-grant" "$config"
+    copy=$(create_copy)
+    cat "$1" >"$copy"
+    replace_text "$copy" "$config" "$copy-spare" || fail "cannot write $config: correct the error above"
+    touch -r "$1" "$config"
 }
 
 wait_for_new_worker() {

@@ -54,7 +54,8 @@ def format_host_script(cluster: str, use: Use, unix_group: str, permissions: Seq
     for item in permissions:
         if item.step:
             by_step.setdefault(item.step, []).append(item)
-    paths = [*dict.fromkeys(Path(step.functions_path) for step in by_step), Path(__file__).with_suffix(".sh")]
+    step_paths = dict.fromkeys(path for step in by_step for path in (step.functions_path, *step.library_paths))
+    paths = [*map(Path, step_paths), Path(__file__).with_suffix(".sh")]
     return TEMPLATE.format(
         title=_format_comment(
             f"Watchkeeper: {use} permissions for the {kind} {account} on {host} (cluster {cluster})."

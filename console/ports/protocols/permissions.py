@@ -26,6 +26,8 @@ class ScriptStep(Immutable, kw_only=True):
     functions_path: str
     """A POSIX shell file that defines `check_NAME`, `install_NAME` and `remove_NAME`; each can be run twice. They may
     use `fail TEXT`, `report_change TEXT`, `$ACCOUNT`, `$ACCOUNT_KIND` (user or group) and the folder `$work`."""
+    library_paths: tuple[str, ...] = ()
+    """Shell files with functions that several steps use. The script has each of them once."""
     arguments: tuple[str, ...] = ()
     reads_text: bool = False
     """The functions get the texts of the permissions as their input, and the notes as comments."""

@@ -19,8 +19,11 @@ install_sudo_rules() {
     if ! has_sudo_rules; then
         remove_sudo_rules
     elif ! cmp -s "$work/rules" "$rules_file"; then
-        install -D -m 440 "$work/rules" "$rules_file.new" # sudo ignores a name with a dot
-        mv -f "$rules_file.new" "$rules_file"
+        mkdir -p "${rules_file%/*}"
+        copy=$(create_copy)
+        install -m 440 "$work/rules" "$copy"
+        move_file "$copy" "$rules_file"
+        restorecon "$rules_file" 2>/dev/null || true
         report_change "Installed $rules_file."
     fi
 }

@@ -1,7 +1,7 @@
 """Places files on a new host, and reads those that it needs from another one, as root with the operator's own rights.
 
 The content of a file may be a key. It is therefore only in the input and the output of a command: never in its
-arguments, in an error, in a kept answer, or in a file other than its destination.
+arguments, in an error, in a kept answer, or in a file that lasts, other than its destination.
 """
 
 import base64
@@ -15,9 +15,9 @@ from plugins._shared.host import sudo
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 from plugins._shared.host.output import describe_failure, override_output_limit
 from plugins._shared.host.own_rights import make_root_runner
-from plugins._shared.host.scripts import load_script
+from plugins._shared.host.scripts import REPLACE_FILE_PATH, load_functions, load_script
 
-SCRIPT = load_script(__file__, "root_files.sh")
+SCRIPT = load_functions(REPLACE_FILE_PATH) + load_script(__file__, "root_files.sh")
 COMMAND_TIMEOUT_S = 20.0
 MAX_FILE_BYTES = 2**20
 RECORDING_PATTERN = re.compile(r"(?<![!\w])log_(input|output|stdin|stdout)\b")

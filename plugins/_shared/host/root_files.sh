@@ -1,5 +1,6 @@
 # Describes, reads, places and restores one file as root. Arguments: the verb, an absolute path, the start
 # of the paths of its backups, and those of the verb.
+# It follows the functions of replace_file.sh.
 # Each change can be repeated. Another user may own the folder, so nothing is written through a link in it.
 set -eu
 umask 077
@@ -7,6 +8,7 @@ verb=$1
 path=$2
 stem=$3
 shift 3
+new=$stem-new
 beside=${path%/*}/.${path##*/}.watchkeeper
 
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
@@ -89,18 +91,18 @@ place() {
   mode=${3:-$(stat -L -c %a -- "$path")}
   keep_previous "$1"
   require_unedited "$1"
-  trap 'rm -f -- "$beside-new"' EXIT
-  rm -f -- "$beside-new"
-  set -C
-  exec 3>"$beside-new"
-  base64 -d >&3
-  [ "$(stat -L -c %s /proc/self/fd/3)" = "$4" ] || refuse "its content has not arrived completely"
-  chown -- "$owner" /proc/self/fd/3
-  chmod -- "$mode" /proc/self/fd/3
+  trap 'rm -f -- "$new"' EXIT
+  mkdir -p -- "${new%/*}"
+  rm -f -- "$new"
+  [ ! -f "$path" ] || cp -T --attributes-only --preserve=all -- "$path" "$new"
+  base64 -d >"$new"
+  [ "$(stat -c %s -- "$new")" = "$4" ] || refuse "its content has not arrived completely"
+  chown -- "$owner" "$new"
+  chmod -- "$mode" "$new"
   rm -f -- "$stem-$1.sum"
-  sha256sum </proc/self/fd/3 >"$stem-$1.sum"
-  sync /proc/self/fd/3 "$stem-$1.sum"
-  mv -fT -- "$beside-new" "$path"
+  (set -C; sha256sum <"$new" >"$stem-$1.sum")
+  sync "$stem-$1.sum"
+  move_file "$new" "$path"
 }
 
 # Arguments: number of the backup, owner.
@@ -113,12 +115,12 @@ make_folder() {
 # Without a backup or a mark, nothing was placed. A folder stays if it has got other files since.
 restore() {
   find_backup "$1"
-  rm -f -- "$beside-new"
+  rm -f -- "$new" "$beside-new"
   if exists "$stem-$1"; then
     require_unedited "$1"
-    cp -aT --remove-destination -- "$stem-$1" "$beside-new"
-    [ -L "$beside-new" ] || sync "$beside-new"
-    mv -fT -- "$beside-new" "$path"
+    mkdir -p -- "${new%/*}"
+    cp -aT -- "$stem-$1" "$new"
+    move_file "$new" "$path"
     rm -f -- "$stem-$1" "$stem-$1.sum"
   elif exists "$stem-$1.absent"; then
     require_unedited "$1"

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from console.api import Completed, HostCommand, Immutable, Permission, ScriptStep, ShellError, clean, run_together
 from plugins._shared.host.facts import LASTING_MAX_AGE_S, AsksSudo, Fact, FactReader
 from plugins._shared.host.file_owners import LIST_CHANGEABLE_FUNCTION, PathOwner
-from plugins._shared.host.scripts import load_script
+from plugins._shared.host.scripts import REPLACE_FILE_PATH, load_script
 
 RULES_MAX_AGE_S = 5.0
 """Each question to sudo adds a line to the log of the host."""
@@ -263,6 +263,7 @@ def make_sudoers_place(host: str) -> Permission:
         name="sudo_rules",
         description="Allow these commands with sudo, in a new file in /etc/sudoers.d.",
         functions_path=str(Path(__file__).with_name("grant_sudo_rules.sh")),
+        library_paths=(REPLACE_FILE_PATH,),
         reads_text=True,
     )
     return Permission(where=f"sudoers on {host} (edit it with visudo)", host=host, step=step)

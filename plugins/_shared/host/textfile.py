@@ -1,7 +1,7 @@
 """Reads a text file on a host, and replaces its text.
 
-The file itself stays, because a container may have mounted it, and it may have hard links and a security label. The new
-text is completed and tested in a folder outside of /etc, which also has the previous text. See overwrite_file.sh.
+The new text is completed and tested in a folder outside of /etc, which also has the previous text. replace_file.sh then
+gives it to the file, which keeps its attributes, mounts and hard links.
 """
 
 import base64
@@ -21,13 +21,13 @@ from plugins._shared.host import sudo
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 from plugins._shared.host.output import describe_failure, override_output_limit
-from plugins._shared.host.scripts import load_script
+from plugins._shared.host.scripts import REPLACE_FILE_PATH, load_functions, load_script
 from plugins._shared.host.sudo import SudoCommand
 
 COMMAND_TIMEOUT_S = 10.0
 OVERWRITE_TIMEOUT_S = 20.0
 REPLACE_PART_SCRIPT = load_script(__file__, "replace_part.sh")
-OVERWRITE_SCRIPT = load_script(__file__, "overwrite_file.sh")
+OVERWRITE_SCRIPT = load_functions(REPLACE_FILE_PATH) + 'sudo=$1; shift; replace_text "$@"'
 UNCHANGED_STATUS = 1
 ROOT_FOLDER = "/var/backups/watchkeeper"
 """Only root can change its parents, so sudo rules may name the files in it."""
@@ -37,10 +37,10 @@ folder=${TMPDIR:-/var/tmp}/watchkeeper-edits-$(id -u)
 [ -d "$folder" ] || mkdir -m 700 -- "$folder" || exit
 if [ -L "$folder" ] || [ ! -O "$folder" ]; then echo "cannot use $folder: another user owns it" >&2; exit 1; fi
 find "$folder" -mindepth 1 -mtime +30 -delete 2>/dev/null
-folder=$folder/$(stat -L -c %d-%i -- "$1") && mkdir -p -- "$folder" || exit
+folder=$folder/$(stat -L -c %d-%i -- "$(dirname -- "$1")") && mkdir -p -- "$folder" || exit
 printf %s "$folder"
 """
-"""Each file has a folder of its own, because machines that share /var/tmp can have different files at one path."""
+"""Each folder of the host has one of its own here, because machines that share /var/tmp can have different files at one path."""
 ENCODE_SCRIPT = '{ cat -- "$2" 2>/dev/null || $1 cat -- "$2"; } | base64'
 ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
@@ -52,8 +52,8 @@ class Copies(api.Immutable):
     """The files that an edit of one file needs."""
 
     new: str
-    filler: str
-    """Blank lines, with which two texts become equally long."""
+    spare: str
+    """The new text with the attributes of the file, or blank lines with which two texts become equally long."""
     backup: str
 
 
@@ -118,8 +118,7 @@ class TextFile(api.Immutable):
 
         Raises Refused (nothing changed) or Unclear.
         """
-        target, folder = await api.run_together(self._resolve_path(), self._create_folder())
-        copies = _name_copies(target, folder)
+        target, copies = await self._prepare_copies()
         try:
             await api.run_together(
                 self._change_copy(*_make_copy_argv(target, copies.backup)), self._write(copies.new, before, after)
@@ -135,15 +134,14 @@ class TextFile(api.Immutable):
             with suppress(api.Refused):  # the error that led here is more useful
                 await self._change_copy(*_make_removal_argv(copies))
             raise
-        await self._overwrite(target, copies, "replace")
+        await self._overwrite(target, copies)
 
     async def restore(self) -> None:
         """Restore the text from before the last `replace`. Raises Unclear with the path of the backup."""
-        target, folder = await api.run_together(self._resolve_path(), self._create_folder())
-        copies = _name_copies(target, folder)
+        target, copies = await self._prepare_copies()
         try:
             await self._change_copy(*_make_copy_argv(copies.backup, copies.new))
-            await self._overwrite(target, copies, "restore")
+            await self._overwrite(target, copies)
         except (api.Refused, api.Unclear) as problem:
             raise api.Unclear(f"cannot restore {target} on {self.host} from {copies.backup}: {problem}") from None
 
@@ -183,6 +181,11 @@ class TextFile(api.Immutable):
         result = await self.commands.run(("findmnt", "--noheadings", "--output", "OPTIONS", "--target", self.path))
         return "".join(result.stdout.split()[-1:]).split(",")[0] == "ro"
 
+    async def _prepare_copies(self) -> tuple[str, Copies]:
+        """Return the file behind any links, and its copies. Raises Refused."""
+        target, folder = await api.run_together(self._resolve_path(), self._create_folder())
+        return target, _name_copies(target, folder)
+
     async def _create_folder(self) -> str:
         """Return the folder for the copies, which no other user can open. Raises Refused."""
         if not self.sudo:
@@ -190,10 +193,9 @@ class TextFile(api.Immutable):
         await self._change_copy(*MAKE_ROOT_FOLDER_ARGV)
         return ROOT_FOLDER
 
-    async def _overwrite(self, target: str, copies: Copies, mode: str) -> None:
+    async def _overwrite(self, target: str, copies: Copies) -> None:
         """The script ends on the host even if the connection is lost. Raises Refused or Unclear."""
-        paths = (self.path, target, copies.new, copies.filler, copies.backup)
-        argv = ("sh", "-c", OVERWRITE_SCRIPT, "sh", self._sudo_prefix, *paths, mode)
+        argv = ("sh", "-c", OVERWRITE_SCRIPT, "sh", self._sudo_prefix, copies.new, target, copies.spare)
         command = api.HostCommand(argv=argv, timeout_s=OVERWRITE_TIMEOUT_S, calls_sudo=self.sudo)
         unconfirmed = f"cannot confirm that {target} on {self.host} was written; its old text is in {copies.backup}"
         try:
@@ -279,21 +281,26 @@ def _make_copy_argv(source: str, copy: str) -> tuple[str, ...]:
 
 
 def _make_removal_argv(copies: Copies) -> tuple[str, ...]:
-    return ("rm", "-f", "--", copies.new, copies.filler)
+    return ("rm", "-f", "--", copies.new, copies.spare)
 
 
 def _list_write_commands(target: str, copies: Copies) -> list[tuple[str, ...]]:
-    """The commands that `replace` runs with sudo, with those of overwrite_file.sh."""
+    """The commands that `replace` runs with sudo, with those of replace_file.sh."""
     append = ("oflag=append,nofollow", "conv=notrunc,nocreat", "status=none")
     overwrite = ("bs=16M", "iflag=fullblock", "oflag=nofollow", "conv=notrunc,nocreat,fsync", "status=none")
     return [
         _make_copy_argv(target, copies.backup),
         MAKE_ROOT_FOLDER_ARGV,
-        *map(_make_write_argv, (copies.new, copies.filler)),
+        *map(_make_write_argv, (copies.new, copies.spare)),
         *_list_read_commands(copies.new),
-        *(("dd", f"if={copies.filler}", f"of={path}", *append) for path in (target, copies.new)),
-        ("dd", f"if={copies.new}", f"of={target}", *overwrite),
-        *(("truncate", f"--reference={path}", "--", target) for path in (copies.backup, copies.filler)),
+        *(("stat", "-L", "-c", field, "--", target) for field in ("%d", "%h", "%s")),
+        ("cp", "-a", "-T", "--remove-destination", "--", target, copies.spare),
+        ("dd", f"if={copies.new}", f"of={copies.spare}", "oflag=nofollow", "conv=fsync", "status=none"),
+        ("mv", "-f", "-T", "--", copies.spare, target),
+        *(("dd", f"if={copies.spare}", f"of={path}", *append) for path in (target, copies.new)),
+        ("setsid", "-w", "dd", f"if={copies.new}", f"of={target}", *overwrite),
+        ("truncate", f"--reference={copies.spare}", "--", target),
+        ("rm", "-f", "--", copies.spare),
         _make_removal_argv(copies),
     ]
 
@@ -301,7 +308,7 @@ def _list_write_commands(target: str, copies: Copies) -> list[tuple[str, ...]]:
 def _name_copies(target: str, folder: str) -> Copies:
     """A checksum of the path tells files of the same name apart."""
     start = f"{folder}/{PurePosixPath(target).name}.{zlib.crc32(target.encode()):08x}.watchkeeper-"
-    return Copies(new=f"{start}new", filler=f"{start}filler", backup=f"{start}before")
+    return Copies(new=f"{start}new", spare=f"{start}spare", backup=f"{start}before")
 
 
 def _format_diff(before: str, current: str) -> str:

@@ -34,7 +34,7 @@ async def test_the_way_with_the_most_rights_is_used(
 
 @pytest.mark.parametrize("use", [Use.OPERATOR, Use.ADMINISTRATOR])
 async def test_a_script_lets_only_administrators_replace_the_configuration(sudo_host: SudoHost, use: Use) -> None:
-    sudo_host.write("haproxy.cfg", HEAD.format(folder=sudo_host.folder))
+    sudo_host.write("haproxy.cfg", HEAD.format(folder=sudo_host.folder) + "backend app\n  server app1 127.0.0.1:1\n")
     permissions = await make_balancer(sudo_host, sudo_host.connect()).permissions(use)
     lines = format_host_script("shop", use, "", permissions).splitlines()
     programs_by_rule = {line: line.partition("NOPASSWD: ")[2].split()[0] for line in lines if "NOPASSWD" in line}

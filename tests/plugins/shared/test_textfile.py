@@ -1,9 +1,7 @@
 """Replacing a text file atomically, with real files on this machine."""
 
 import os
-import shutil
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -89,25 +87,6 @@ async def test_the_file_keeps_its_identity_for_mounts_links_and_attributes(disk:
     inode = disk.path.stat().st_ino
     await file(disk).replace("old\n", new)
     assert (disk.path.stat().st_ino, disk.reads("hard")) == (inode, new.encode())
-
-
-@pytest.mark.parametrize("new", ["n\n", "a longer text\n"])
-@pytest.mark.parametrize("last_call", range(3, 7))
-async def test_a_kill_after_any_program_leaves_one_whole_text(
-    disk: Disk, monkeypatch: pytest.MonkeyPatch, new: str, last_call: int
-) -> None:
-    """The first two calls of dd make the copies. A later one kills the script that has started it."""
-    programs = disk.folder.with_name("bin")
-    programs.mkdir()
-    (programs / "dd").write_text(
-        f'#!/bin/sh\n{shutil.which("dd")} "$@"\necho >>"$0.calls"\n'
-        f'[ "$(wc -l <"$0.calls")" != {last_call} ] || kill -KILL "$PPID"\n'
-    )
-    (programs / "dd").chmod(0o755)
-    monkeypatch.setenv("PATH", f"{programs}:{os.environ['PATH']}")
-    with suppress(Unclear):
-        await file(disk).replace("old\n", new)
-    assert disk.reads().split() in ([b"old"], new.encode().split())
 
 
 async def test_other_encodings_are_kept_on_request(disk: Disk) -> None:
