@@ -40,7 +40,7 @@ find "$folder" -mindepth 1 -mtime +30 -delete 2>/dev/null
 folder=$folder/$(stat -L -c %d-%i -- "$(dirname -- "$1")") && mkdir -p -- "$folder" || exit
 printf %s "$folder"
 """
-"""Each folder of the host has one of its own here, because machines that share /var/tmp can have different files at one path."""
+"""Each folder has its own copies, because machines that share /var/tmp can have different files at one path."""
 ENCODE_SCRIPT = '{ cat -- "$2" 2>/dev/null || $1 cat -- "$2"; } | base64'
 ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
