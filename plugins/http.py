@@ -28,6 +28,7 @@ from plugins._shared.http.stream import Request, send_request
 from plugins._shared.text import fetch_raw_document, format_response
 
 USER_AGENT = "watchkeeper"
+HEADERS_WITHOUT_SECRETS = ("host", "accept", "accept-encoding", "user-agent")
 STATUS_CODE_UPPER_BOUND = 1000
 MIN_MASKED_SECRET_LENGTH = 4
 """Masking shorter secrets would also mask status codes."""
@@ -157,7 +158,7 @@ class HealthCheckClient:
 
     async def _uses_tls(self, request: Request, address: str, port: int) -> bool:
         """A request without secrets comes first, because servers without TLS log a handshake as an attack."""
-        headers = {name: value for name, value in request.headers.items() if not name.startswith("Content-")}
+        headers = {name: value for name, value in request.headers.items() if name.lower() in HEADERS_WITHOUT_SECRETS}
         without_secrets = Request(method="HEAD", target=request.target.partition("?")[0], headers=headers)
         with suppress(RequestError, ConnectionResetError):
             if not _may_require_tls(await self._send(without_secrets, address, port, read=False)):
@@ -226,6 +227,8 @@ class HTTP(HttpHealthCheck):
         """A text that the body must contain; empty: only the status counts."""
         secret_query: dict[str, api.Secret] = msgspec.field(default_factory=dict)
         """Parameters that are added to the query of `path`, with their values as they are written in a URL."""
+        headers: dict[str, str] = msgspec.field(default_factory=dict)
+        secret_headers: dict[str, api.Secret] = msgspec.field(default_factory=dict)
 
         def __post_init__(self) -> None:
             super().__post_init__()
@@ -237,7 +240,12 @@ class HTTP(HttpHealthCheck):
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
         query_secrets = api.find_query_secrets(f"{settings.path}&{self._query}", MIN_MASKED_SECRET_LENGTH)
-        super().__init__(settings, context, "GET", (*query_secrets, *secrets.values()))
+        secret_headers = {name: secret.reveal() for name, secret in settings.secret_headers.items()}
+        self._headers = settings.headers | secret_headers
+        for name, value in self._headers.items():
+            if not (name + value).isascii() or not (name + value).isprintable():
+                raise ValueError(f"the header {api.clean(name)} must be one line of printable ASCII characters")
+        super().__init__(settings, context, "GET", (*query_secrets, *secrets.values(), *secret_headers.values()))
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         expected = self._settings.expect
@@ -260,7 +268,7 @@ class HTTP(HttpHealthCheck):
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms)
 
     async def _request(self, address: str, port: int | None, *, read: bool = True) -> Response:
-        return await self._client.request("GET", address, port, query=self._query, read=read)
+        return await self._client.request("GET", address, port, query=self._query, headers=self._headers, read=read)
 
 
 def parse_statuses(statuses: Iterable[int | str]) -> frozenset[int]:

@@ -1,8 +1,10 @@
-"""What bundled plugins offer to prepare a new host. These names are no part of the plugin API."""
+"""What bundled plugins offer to prepare a new host, and to copy a file. These names are no part of the plugin API."""
 
+from datetime import datetime
 from typing import Protocol, runtime_checkable
 
 from console.base.values.immutable import Immutable
+from console.cluster.snapshot.file_comparison import FileRights
 from console.cluster.snapshot.preparation import NeededFile
 
 
@@ -17,10 +19,27 @@ class FileState(Immutable, kw_only=True):
     free_backup_number: int
 
 
+class FilePlace(Immutable, kw_only=True):
+    """The path to which a file is to be copied. All fields but the first are None if nothing is there yet."""
+
+    wanted_owner: str
+    """`user:group`; what the runbook leaves out is that of the present file, or else root and the user's own group."""
+    rights: FileRights | None = None
+    changed_at: datetime | None = None
+    digest: str | None = None
+    """SHA-256 of the content. It must not be stored, because a short content could be guessed from it."""
+
+
 class HostFiles(Protocol):
     """The files of one host, as root. Every method raises Refused, also if the operator lacks the rights."""
 
     async def describe(self, path: str) -> FileState: ...
+
+    async def examine(self, path: str, owner: str) -> FilePlace:
+        """Also refuses a path or an owner that no copy can have."""
+
+    async def has_backup(self, file: NeededFile) -> bool:
+        """Return whether `place` has begun, and `restore` has not ended."""
 
     async def read(self, path: str) -> bytes: ...
 

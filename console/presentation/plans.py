@@ -5,7 +5,7 @@ from console.change.review.required_confirmation import RequiredConfirmation
 from console.change.values.action import CurrentParameterValues
 from console.change.values.plan import Check, Plan, Step
 from console.cluster.fault_tolerance.impact import Impact, SafetyGrade
-from console.presentation.rows import Row, Section, Status, StatusLevel, make_note_row
+from console.presentation.rows import Row, Section, Status, StatusLevel, Verbatim, make_note_row
 
 SEVERITY_BY_CHECK_RESULT = {"failed": StatusLevel.FAILED, "warning": StatusLevel.WARNING, "ok": StatusLevel.OK}
 """By `Check.result`, in the order in which checks are shown."""
@@ -83,7 +83,21 @@ def present_plan(plan: Plan, *, is_brief: bool = False) -> tuple[Section, ...]:
         if check.result == result
     ]
     steps = [_present_step(number, step) for number, step in enumerate(plan.steps, 1)]
-    return *present_new_node(plan), Section("Checks", checks), Section("Steps", steps or [make_note_row("none")])
+    changes = [Section("Changed lines", present_changed_lines(plan))] if plan.changed_lines else []
+    return (
+        *present_new_node(plan),
+        *changes,
+        Section("Checks", checks),
+        Section("Steps", steps or [make_note_row("none")]),
+    )
+
+
+def present_changed_lines(plan: Plan) -> list[Row]:
+    """The masked difference that it makes to a file."""
+    return [
+        Row("", Verbatim(line), Status(severity=StatusLevel.PLAIN if line.startswith("+") else StatusLevel.QUIET))
+        for line in plan.changed_lines
+    ]
 
 
 def present_new_node(plan: Plan) -> list[Section]:

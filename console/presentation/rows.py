@@ -24,6 +24,12 @@ class Row(NamedTuple):
     details: Sequence[Row] = ()
 
 
+class Verbatim(str):
+    """The value of a row in which backticks mark nothing, such as a line of a file."""
+
+    __slots__ = ()
+
+
 class Section(NamedTuple):
     """Rows below a title."""
 

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from console.base.values.abridged import abridge
 from console.base.values.text import join_names
+from console.change.actions.nodes.copy_file import COPY_NAME
 from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import URL_CONDITION
@@ -25,7 +26,7 @@ from console.change.values.action import ParameterValue
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.machines import describe_node
 from console.presentation.lines import capitalize
-from console.presentation.plans import present_check, present_impact, present_verdict
+from console.presentation.plans import present_changed_lines, present_check, present_impact, present_verdict
 from console.presentation.rows import Row, Status, StatusLevel, make_note_row
 from console.presentation.short_plan import describe_reserves
 
@@ -84,15 +85,28 @@ def present_commands(stages: Iterable[DryRunStage]) -> list[Row]:
     return [Row(", ".join(dict.fromkeys(names)), work) for work, names in places.items()]
 
 
+def present_files(stages: Iterable[DryRunStage]) -> list[Row]:
+    """Each file that a run would copy, with its changed lines; once for all nodes on which it changes alike."""
+    targets: dict[tuple[str, tuple[Row, ...]], list[str]] = {}
+    for stage in stages:
+        plan = stage.plan
+        if stage.status == "ok" and plan and plan.action == COPY_NAME:
+            change = f"{plan.parameters['copy']} to {plan.parameters['to']} ({plan.checks[0].actual})"
+            targets.setdefault((change, tuple(present_changed_lines(plan))), []).append(plan.target)
+    return [Row("", f"{', '.join(names)}: {change}", details=lines) for (change, lines), names in targets.items()]
+
+
 def describe_stage(stage: StageTable) -> str:
     gap = "\n" if "\n" in (stage.question or stage.manual).strip() else " "
     condition = stage.check or stage.wait
     clause = f"{stage.url} answers" if condition == URL_CONDITION else CLAUSE_BY_CONDITION.get(condition, condition)
     limit = stage.patience_s if isinstance(stage.patience_s, str) else f"{stage.patience_s:g} s"
     place = stage.on + (f", as {stage.command_user}" if stage.command_user else "")
+    place += f", in {stage.folder}" if stage.folder else ""
     return {
         "action": f"{stage.action} {stage.on}".strip(),
         "command": f"on {place}, for at most {limit}: {_format_words(stage.command)}",
+        "copy": f"{stage.copy} to {stage.to} on {stage.on}",
         "reboot": f"reboot the host ({stage.reboot}), and wait for it up to {limit}",
         "check": f"check that {clause}",
         "wait": f"wait until {clause}, up to {limit}",

@@ -11,10 +11,15 @@ from console.change.values.plan import Check, Plan, Step
 from console.cluster.fault_tolerance.descriptions import describe_members, describe_overload, describe_servers
 from console.cluster.fault_tolerance.impact import Impact, SafetyGrade
 from console.presentation.impact import list_changed_figures
-from console.presentation.lines import MAX_WIDTH, Line, Span, capitalize, measure, wrap
-from console.presentation.plans import SEVERITY_BY_CHECK_RESULT, present_new_node, present_verdict
+from console.presentation.lines import MAX_WIDTH, MIN_TEXT_WIDTH, Line, Span, capitalize, measure, wrap
+from console.presentation.plans import (
+    SEVERITY_BY_CHECK_RESULT,
+    present_changed_lines,
+    present_new_node,
+    present_verdict,
+)
 from console.presentation.preparation import present_preparation
-from console.presentation.rows import StatusLevel
+from console.presentation.rows import Row, StatusLevel
 
 MARK_BY_LEVEL = {StatusLevel.OK: "●", StatusLevel.WARNING: "▲", StatusLevel.FAILED: "■"}
 INDENT = Span("  ")
@@ -27,6 +32,7 @@ def present_short_plan(plan: Plan, width: int, details_hint: str = "") -> list[L
     blocks = (
         [*_present_decision(plan, width), *_present_new_node(plan, width)],
         [line for number, step in enumerate(plan.steps, 1) for line in _present_step(plan, number, step, width)],
+        [line for row in present_changed_lines(plan) for line in _present_changed_line(row, width)],
         _count_checks(plan, width, details_hint),
     )
     return [line for block in blocks if block for line in ((), *block)]
@@ -133,6 +139,13 @@ def _present_new_node(plan: Plan, width: int) -> Iterator[Line]:
         for row in section.rows:
             yield from wrap(INDENT, Span(row.value), width)
             yield from ((INDENT, INDENT, Span(line.value, StatusLevel.QUIET)) for line in row.details if line.value)
+
+
+def _present_changed_line(row: Row, width: int) -> list[Line]:
+    """Cut into pieces, because `wrap` would take backticks for marks."""
+    length = max(MIN_TEXT_WIDTH, min(width, MAX_WIDTH) - len(INDENT.text))
+    pieces = (row.value[start : start + length] for start in range(0, len(row.value), length))
+    return [(INDENT, Span(piece, row.status.severity)) for piece in pieces]
 
 
 def _present_step(plan: Plan, number: int, step: Step, width: int) -> list[Line]:

@@ -30,6 +30,7 @@ REMOVE_SCRIPT = 'rm -rf -- "$1"'
 """It is sent to a shell, because sudo was asked only for that."""
 TEXT_SCRIPT = load_script(__file__, "run_text.sh")
 CHOOSE_SHELL_SCRIPT = 'command -v bash >/dev/null && exec bash --norc -c "$1" bash "$2"; exec sh -c "$1" sh "$2"'
+FOLDER_SCRIPT = 'cd -- "$1" || exit; shift; exec "$@"'
 READ_DEADLINE_S = 10.0
 START_DEADLINE_S = 25.0
 OUTPUT_BYTES = 4000
@@ -58,7 +59,7 @@ class Commands:
 
     async def start(self, command: Command) -> None:
         commands = await self._make_changing_runner(command)
-        argv = _add_user(command.user, _add_shell(command.argv))
+        argv = _add_user(command.user, _add_folder(command.folder, _add_shell(command.argv)))
         if not command.node:  # the local shell sets the locale C, which Ansible refuses
             argv = ("env", f"LC_ALL={os.environ.get('LC_ALL', '')}", *argv)
         arguments = (SUPERVISOR_SCRIPT, FOLDER_PREFIX + command.id, str(math.ceil(command.timeout_s)), *argv)
@@ -78,7 +79,8 @@ class Commands:
         text = find_shell_text(command.argv)
         argv = command.argv if text is None else ("bash", "-eo", "pipefail", "-c", text)
         line = shlex.join((*sudo, "timeout", str(math.ceil(command.timeout_s)), *argv))
-        return f"{command.node or 'this machine'}: {line}"
+        change_folder = f"cd {shlex.quote(command.folder)} && " if command.folder else ""
+        return f"{command.node or 'this machine'}: {change_folder}{line}"
 
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
         return await self._make_runner(node).read_fact(StateFact(FOLDER_PREFIX + command_id, OUTPUT_BYTES))
@@ -123,6 +125,10 @@ def _add_shell(argv: Sequence[str]) -> Sequence[str]:
     """The words that run a typed text with the host's bash, or else with its sh; other commands as they are."""
     text = find_shell_text(argv)
     return argv if text is None else ("sh", "-c", CHOOSE_SHELL_SCRIPT, "sh", TEXT_SCRIPT, text)
+
+
+def _add_folder(folder: str, argv: Sequence[str]) -> Sequence[str]:
+    return ("sh", "-c", FOLDER_SCRIPT, "sh", folder, *argv) if folder else argv
 
 
 def _add_user(user: str, argv: Sequence[str]) -> Sequence[str]:

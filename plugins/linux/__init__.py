@@ -4,6 +4,7 @@ import asyncio
 import shlex
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime
 
 import msgspec
 from msgspec.structs import replace
@@ -19,7 +20,7 @@ from plugins.linux.data_disk import DataDiskMeter
 from plugins.linux.installation import LinuxInstallation
 lazy from plugins.linux.database_access.reader import read_access
 lazy from plugins.linux.reboot import LinuxBoot
-lazy from plugins.linux.request_path import read_request_path
+lazy from plugins.linux.request_path import read_application_start, read_request_path
 
 from .metrics import HOST_METRICS_COMMAND, CpuTime, HostMetrics, RootDisk
 
@@ -61,6 +62,11 @@ class Linux:
         self, node: str, ports: Collection[int], services: Sequence[NamedService]
     ) -> RequestPath:
         return await read_request_path(self._context, node, ports, services)
+
+    async def read_application_start(
+        self, node: str, ports: Collection[int], services: Sequence[NamedService]
+    ) -> tuple[str, datetime]:
+        return await read_application_start(self._context, node, ports, services)
 
     async def _read_metrics(self, commands: CommandRunner, node: str) -> api.HostView:
         """Without the extra seconds of a CommandRunner. Raises ReadError."""

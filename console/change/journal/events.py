@@ -291,6 +291,8 @@ class RunbookJournalEvent(JournalEvent):
 class RunbookBegan(RunbookJournalEvent, tag="runbook.began"):
     name: str = field(name="runbook", default="")
     file: str | None = None
+    folder: str | None = None
+    """Only if it copies files: where their relative paths begin."""
     text: str = ""
     values: Mapping[str, Any] = field(default_factory=dict)
     defaults_version: int | None = None
@@ -343,6 +345,8 @@ class StageReached(StageEvent, tag="runbook.reached"):
     """Only in the first stage of a target: what its members run."""
     process_ids: dict[str, int] | None = None
     """Only before a command with a rollback, and before that rollback: the main process of each unit."""
+    failing_tests: tuple[str, ...] | None = None
+    """Only in the first stage of a target that gets a file: the keys of its URL tests that fail already."""
 
 
 class StoredReversal(Immutable):
@@ -363,6 +367,10 @@ class StageEnded(StageEvent, tag="runbook.ended"):
     """done, skipped or left out."""
     has_warning: bool | None = None
     """Its condition could not be tested."""
+    is_manual_copy: bool | None = None
+    """The operator has made its copy, so the host keeps no former file."""
+    further_stages: tuple[str, ...] | None = None
+    """The keys of the other stages of its target, if all are left out for the same reason."""
 
 
 class StageRepeated(StageEvent, tag="runbook.repeated"):

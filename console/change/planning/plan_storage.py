@@ -23,6 +23,7 @@ class PlanDecodeError(Exception):
 def encode_plan(plan: Plan) -> dict[str, Any]:
     """Plain values under their stored names."""
     data: dict[str, Any] = _encode_value(plan)
+    del data["changed_lines"]  # the masking may have missed a secret
     return data
 
 

@@ -135,7 +135,8 @@ def add_commands(plan: Plan, plugins: PluginInstances) -> Plan:
         fix = "correct the cluster file, or make this change by hand"
         unsupported = Check(name="commands for all steps", ok=False, actual=str(refusal), expected="supported", fix=fix)
         return replace(plan, checks=(*plan.checks, unsupported))
-    return replace(plan, steps=steps)
+    changed_lines = tuple(line for step in steps for line in step.op.list_changed_lines(plugins))
+    return replace(plan, steps=steps, changed_lines=changed_lines)
 
 
 def find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:

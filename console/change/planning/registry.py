@@ -19,7 +19,7 @@ from console.change.actions.members import (
     set_priority,
     step_down,
 )
-from console.change.actions.nodes import reload, run_command, start, stop
+from console.change.actions.nodes import copy_file, reload, run_command, start, stop
 from console.change.actions.pools import add_server, drain, maint, ready, remove_server, set_weight
 from console.change.actions.sizes import resize
 from console.change.values.action import Action
@@ -53,12 +53,14 @@ ACTIONS: tuple[Action, ...] = (
     raise_compatibility.ACTION,
     force_reconfigure.ACTION,
 )
+WORK_ACTIONS = {action.name: action for action in (run_command.ACTION, copy_file.COPY_ACTION, copy_file.RESTORE_ACTION)}
+"""Those that plan the commands and copies of runbooks, by name. They are not offered."""
 
 
 def find_action(name: str) -> Action:
-    """Also the action for the commands of runbooks, which is not offered. Raises PlanError with the closest name."""
-    if name == run_command.NAME:
-        return run_command.ACTION
+    """Also one of WORK_ACTIONS. Raises PlanError with the closest name."""
+    if name in WORK_ACTIONS:
+        return WORK_ACTIONS[name]
     by_name = {action.name: action for action in ACTIONS}
     if name in by_name:
         return by_name[name]

@@ -120,7 +120,9 @@ def _has_absent_node_returned(
     returned = {target for target, run in later if run.effect.returns_to_service and run.outcome is Outcome.DONE}
     returned |= {server.name for server in snapshot.app_servers if server.admin_states == {Admin.READY}}
     task = find_task(progress, key)
-    if task and task.stage.command:  # a server that has failed is out again, and its peers run what is restored
+    if task and (
+        task.stage.command or task.stage.copy
+    ):  # a server that has failed is out again, and its peers run what is restored
         returned -= {name for name in progress.failed_servers if name not in list_reachable_servers(snapshot)}
     return not absent.isdisjoint(returned)
 

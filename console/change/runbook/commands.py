@@ -1,7 +1,8 @@
-"""When the console leaves the command of a stage to the operator, and when it needs a confirmation of its own.
+"""When the console leaves a command or a copy to the operator, and when it needs its own confirmation.
 
 1. It becomes a manual task if sudo refuses it, if its node has no shell, and in a browser.
 2. Nothing from the database is executed. So after a takeover, a command that is a parameter becomes a manual task too.
+   So does a copy, whose file is on the machine of the former operator.
 3. After a takeover, a person must read a command that has any other text from the shared run.
 4. A command that has been started before is not started again, unless the operator has just chosen that.
 """
@@ -29,7 +30,7 @@ from console.cluster.snapshot.questions import CommandHostQuestion, CommandState
 
 def list_host_questions(task: StageTask, snapshot: Snapshot) -> list[CommandHostQuestion]:
     """What must be read for rule 1; nothing for other stages."""
-    if not task.stage.runs_command:
+    if not task.stage.works_on_host:
         return []
     return [run_command.make_question(target, task.parameters) for target in task.list_action_targets(snapshot)]
 
@@ -41,22 +42,30 @@ def is_lab(snapshot: Snapshot) -> bool:
 
 def convert_to_manual_task(task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None) -> StageTask:
     """The task for the operator by rules 1 and 2, or else the same one."""
-    reason = _find_refusal(task, snapshot, progress) if task.stage.runs_command else ""
+    reason = _find_refusal(task, snapshot, progress) if task.stage.works_on_host else ""
     if not reason:
         return task
     stage = task.stage
     machines = (get_machine_name(snapshot.nodes, target) for target in task.list_action_targets(snapshot))
     place = CONSOLE_PLACE if stage.on == CONSOLE_PLACE else join_names(machines)
     user = f", as {stage.command_user}" if stage.command_user else ""
-    work = f"Run this on {place}{user}: {run_command.describe_command(task.argv)}"
-    if stage.reboot:
+    folder = f", in {task.fill_placeholders(stage.folder)}" if stage.folder else ""
+    if stage.copy:
+        given = task.parameters
+        rights = "".join(f", with the {name} {given[name]}" for name in ("owner", "mode") if given[name])
+        work = f"Copy {given['copy']} to {given['to']} on {place}{rights}."
+    elif stage.reboot:
         work = f"Reboot {place}, and wait until it is up."
+    else:
+        work = f"Run this on {place}{user}{folder}: {run_command.describe_command(task.argv)}"
     text = f"This is left to you, because {reason}.\n{work}"
     manual = StageTable(name=stage.name, says=stage.says, manual=text, unless=stage.unless, approval=stage.approval)
     return replace(task, stage=manual)
 
 
 def _find_refusal(task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None) -> str:
+    if progress and progress.was_taken_over and task.stage.copy:
+        return "the file is on the machine of the operator who has started the run"
     if progress and any(parameter.type == "command" for parameter in _list_shared_parameters(task, progress)):
         return "the command comes from the run of another operator, and not from your copy of the runbook"
     hosts = (snapshot.get_inspection(question).command_host for question in list_host_questions(task, snapshot))
@@ -74,7 +83,8 @@ def warn_of_shared_values(task: StageTask, snapshot: Snapshot, progress: Runbook
 def _list_shared_parameters(task: StageTask, progress: RunbookProgress) -> Iterator[ParameterTable]:
     """Those of its command whose values the own copy of the runbook neither has nor limits to a few."""
     command = task.stage.command
-    used = set(list_word_parameters([task.stage.on, *([command] if isinstance(command, str) else command)]))
+    words = [command] if isinstance(command, str) else command
+    used = set(list_word_parameters([task.stage.on, task.stage.folder, *words]))
     for parameter in progress.runbook.table.parameters if progress.was_taken_over else ():
         is_free_text = parameter.type not in NUMERIC_TYPES and not parameter.choices
         if parameter.name in used and is_free_text and task.values.get(parameter.name) != parameter.default:

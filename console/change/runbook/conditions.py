@@ -191,6 +191,15 @@ def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     return Check(name=f"host of {target}", ok=ok, actual=value, expected="answers")
 
 
+def check_restart_is_impossible(snapshot: Snapshot, target: str, boot_id: str = "") -> Check:
+    """It passes if only a person can restart the service of this node."""
+    node = snapshot.find_node(target)
+    reason = "the cluster file has no `service` for it"
+    if node and node.has_service:
+        reason = node.start_stop_denial_reason
+    return Check(name=f"restart of {target}", ok=bool(reason), actual=reason or "possible", expected="impossible")
+
+
 def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     node = find_host(snapshot, target)
     current = node.boot_id if node else ""
@@ -247,6 +256,7 @@ TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
     "the host answers": _check_host,
     HOST_REBOOTED_CONDITION: _check_rebooted,
     "the machine is out of service": lambda snapshot, target, boot_id: check_out_of_service(snapshot, target),
+    "the console cannot restart it": check_restart_is_impossible,
     "its members replicate": _check_own_members,
     "no election is pending": lambda snapshot, target, boot_id: check_no_takeover(snapshot, target),
     **CERTIFICATE_CONDITIONS,
@@ -254,9 +264,10 @@ TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
 """Conditions of the current target: only within an `each`."""
 URL_CONDITION = "the URL answers"
 SAME_SERIES_CONDITION = "its members keep their series"
-WORK_CONDITIONS = (URL_CONDITION, SAME_SERIES_CONDITION)
+RESTARTED_CONDITION = "its application has restarted"
+WORK_CONDITIONS = (URL_CONDITION, SAME_SERIES_CONDITION, RESTARTED_CONDITION)
 """See work_conditions.py."""
-LOOP_CONDITIONS = (*TARGET_CONDITIONS, SAME_SERIES_CONDITION)
+LOOP_CONDITIONS = (*TARGET_CONDITIONS, SAME_SERIES_CONDITION, RESTARTED_CONDITION)
 """All that exist only within an `each`."""
 VERSION_PARAMETER = "version"
 UPGRADE_PATH_CONDITION = "the upgrade path is supported"

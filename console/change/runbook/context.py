@@ -14,6 +14,7 @@ from console.change.runbook.error import RunStopped, StageError
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.selectors import list_nodes_by_machine, select_nodes
+from console.change.runbook.stage_keys import find_stage_position
 from console.change.runbook.tier_state import read_until_known
 from console.change.runbook.tiers import find_selection_problem, list_missed_members
 from console.change.values.plan import PlanError
@@ -120,12 +121,16 @@ class RunbookContext(Immutable):
         changed: Iterable[str] = (),
         *,
         has_warning: bool = False,
+        further_stages: Iterable[str] = (),
     ) -> None:
         """Record the end of a stage and the state of the cluster; `changed` are the nodes changed by hand."""
         nodes = self.session.snapshot.nodes
         peers = {peer.name for name in self.progress.changed_nodes for peer in list_service_peers(nodes, name)}
         end = events.StageEnded(stage=task.key, outcome=outcome, message=message, cluster_state=self.cluster_state)
         changed_nodes = tuple(sorted(filter(None, peers.union(changed))))
+        position = find_stage_position(self.progress.runbook, task.key)
+        is_manual_copy = bool(outcome == "done" and task.stage.manual and position and position.stage.copy)
+        end = replace(end, further_stages=tuple(further_stages) or None, is_manual_copy=is_manual_copy or None)
         await self.record(replace(end, changed_nodes=changed_nodes, has_warning=has_warning or None))
 
     async def record_skip(self, task: StageTask, answer: Answer) -> RunbookEvent:

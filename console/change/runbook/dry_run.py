@@ -15,7 +15,7 @@ from console.change.operations.members.keep_away import plan_priority_hold
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.prediction import predict_end_of_sessions, predict_snapshot
 from console.change.planning.registry import find_action
-from console.change.runbook.commands import convert_to_manual_task, list_host_questions
+from console.change.runbook.commands import convert_to_manual_task, is_lab, list_host_questions
 from console.change.runbook.conditions import (
     ALL_UPGRADED_CONDITION,
     HOST_REBOOTED_CONDITION,
@@ -24,6 +24,13 @@ from console.change.runbook.conditions import (
     UNPREDICTABLE_CONDITIONS,
     URL_CONDITION,
     WORK_CONDITIONS,
+)
+from console.change.runbook.deployment import (
+    explain_needless_deployment,
+    find_copy_refusal,
+    list_early_copies,
+    list_first_questions,
+    list_target_tasks,
 )
 from console.change.runbook.downtime import list_stages_of_ended_downtime
 from console.change.runbook.format import Runbook
@@ -51,6 +58,7 @@ from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.snapshot.questions import Question
+from console.watch.inspection.file_copies import LAB_REFUSAL
 
 DryRunStatus = Literal["ok", "asked", "so already", "left out", "refused", "not reached"]
 
@@ -85,6 +93,8 @@ class DryRunStage(Immutable, kw_only=True):
     command: ShownCommand | None = None
     questions: tuple[Question, ...] = ()
     """What it depends on, beside the inspections of its plan."""
+    further_keys: tuple[str, ...] = ()
+    """The other stages of its target, if all are left out for the same reason."""
 
     @property
     def needs_person(self) -> bool:
@@ -153,7 +163,7 @@ def _find_error(task: StageTask, snapshot: Snapshot, planner: PlanFactory) -> tu
         except PlanError as error:
             if error.parameter:
                 return "patience_s" if task.stage.runs_command else f"with.{error.parameter}", error.problem
-            if task.stage.runs_command:
+            if task.stage.works_on_host:
                 return "on", error.problem
             if snapshot.find_balancer(target) and target not in find_action(task.stage.action).list_targets(snapshot):
                 return "on", error.problem  # no earlier stage changes that
@@ -227,20 +237,22 @@ def _predict_stages(
     current = snapshot
     before_target = snapshot
     done = list[Plan]()
+    omitted_keys = set[str]()
     for number, stage in list_stages(runbook, values):
         tasks = list(_list_stage_tasks(str(number), stage, values, current, progress))
         for result in _predict_selection(str(number), stage, values, current, progress, has_tasks=bool(tasks)):
             yield result
             refusals |= {result.message} if result.status == "refused" else set()
         for task in tasks:
-            if progress and progress.is_stage_completed(task.key):
+            if (progress and progress.is_stage_completed(task.key)) or task.key in omitted_keys:
                 continue
             unreached = DryRunStage(key=task.key, title=task.title, status="not reached")
             if unpredictable_targets & {"", task.target}:
                 yield unreached
                 continue
             before_target = current if task.is_first_for_target else before_target
-            for result, after in _predict_with_reboot(runbook, task, current, planner, progress):
+            for result, after in _predict_with_copies(runbook, task, current, planner, progress):
+                omitted_keys.update(result.further_keys)
                 if result.status == "refused" and not refusals >= _list_reasons(result):
                     yield replace(
                         result, remaining_changes=() if refusals else _list_remaining(done, snapshot, current)
@@ -254,6 +266,20 @@ def _predict_stages(
                 if after is None:
                     unpredictable_targets.add(task.target)
                 current = after or (before_target if task.target else current)
+
+
+def _predict_with_copies(
+    runbook: Runbook, task: StageTask, snapshot: Snapshot, planner: PlanFactory, progress: RunbookProgress | None
+) -> Iterator[Prediction]:
+    """Like `_predict_with_reboot`, with what the files of a target mean for its first stage."""
+    hosts = (each for copy in list_early_copies(runbook, task) for each in list_host_questions(copy, snapshot))
+    questions = (*hosts, *list_first_questions(runbook, task, snapshot, progress))
+    if reason := explain_needless_deployment(runbook, task, snapshot, progress):
+        omitted = DryRunStage(key=task.key, title=task.title, status="left out", message=reason, questions=questions)
+        yield replace(omitted, further_keys=tuple(each.key for each in list_target_tasks(runbook, task)[1:])), snapshot
+        return
+    for result, after in _predict_with_reboot(runbook, task, snapshot, planner, progress):
+        yield replace(result, questions=(*result.questions, *questions)), after
 
 
 def _predict_selection(
@@ -285,7 +311,7 @@ def _predict_with_reboot(
 ) -> Iterator[Prediction]:
     """Like `_predict_task`, with the results of "after a reboot"."""
     nodes = list_nodes_to_reboot(runbook, snapshot, task, progress)
-    refusal = find_reboot_refusal(snapshot, nodes)
+    refusal = find_reboot_refusal(snapshot, nodes) or find_copy_refusal(runbook, task, snapshot, progress)
     risks = describe_reboot_risks(snapshot, nodes)
     for result, after in _predict_task(task, snapshot, planner, progress):
         if refusal and result.status != "refused":
@@ -324,10 +350,11 @@ def _list_stage_tasks(
         yield StageTask(key=key, stage=stage, values=values)
         return
     if progress and key in progress.targets:
-        yield from expand_tasks(key, stage, values, progress.targets[key], progress.nodes_by_machine)
-        return
-    targets = select_nodes(snapshot, stage.each, *stage.fill_target_lists(values))
-    yield from expand_tasks(key, stage, values, targets, list_nodes_by_machine(snapshot, stage.each, targets))
+        tasks = expand_tasks(key, stage, values, progress.targets[key], progress.nodes_by_machine)
+    else:
+        targets = select_nodes(snapshot, stage.each, *stage.fill_target_lists(values))
+        tasks = expand_tasks(key, stage, values, targets, list_nodes_by_machine(snapshot, stage.each, targets))
+    yield from (task.add_host(snapshot) for task in tasks)
 
 
 def _predict_task(
@@ -349,13 +376,15 @@ def _predict_task(
         stage.reboot and explain_needless_reboot(snapshot, task, progress)
     ):
         yield DryRunStage(key=task.key, title=task.title, status="left out", message=reason), snapshot
+    elif stage.copy and is_lab(snapshot):
+        yield DryRunStage(key=task.key, title=task.title, status="left out", message=LAB_REFUSAL), snapshot
     elif (manual := convert_to_manual_task(task, snapshot, progress)) is not task:
         asked = DryRunStage(key=task.key, title=task.title, status="asked", message=manual.stage.manual)
         yield replace(asked, questions=tuple(list_host_questions(task, snapshot))), snapshot
     elif stage.planned_action:
         for target in task.list_action_targets(snapshot):
             result, after = _predict_action(task, target, snapshot, planner)
-            yield result, after
+            yield replace(result, questions=tuple(list_host_questions(task, snapshot))), after
             snapshot = after or snapshot
     else:
         message = task.fill_placeholders(stage.question or stage.manual)

@@ -9,6 +9,7 @@ from console.base.values.immutable import Immutable
 from console.base.values.outcome import Outcome
 from console.change.engine.service_guard import RECOVERY_TIMEOUT_S
 from console.change.runbook.context import RunbookContext
+from console.change.runbook.deployment import list_differing_files
 from console.change.runbook.progress import read_change_records
 from console.change.runbook.rollback import list_rollbacks
 from console.change.runbook.rollback_result import RollbackResult, describe_machines, judge_rollback
@@ -72,5 +73,6 @@ class RunbookEnding:
             return RunbookResult(outcome=Outcome.INCOMPLETE, reasons=reasons, notes=notes, state_by_machine=states)
         skipped = f"Skipped: {', '.join(progress.skipped_work)}" if progress.skipped_work else None
         missed = describe_missed_targets(progress, self._context.session.snapshot)
-        reasons = tuple(filter(None, (skipped, missed, *self._trials.describe_doubts().values())))
+        files = list_differing_files(progress, self._context.session.snapshot)
+        reasons = tuple(filter(None, (skipped, missed, *files, *self._trials.describe_doubts().values())))
         return RunbookResult(outcome=Outcome.INCOMPLETE if reasons else Outcome.DONE, reasons=reasons, notes=notes)

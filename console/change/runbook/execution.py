@@ -22,6 +22,7 @@ from console.change.journal.stage_numbers import describe_stage_key
 from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.client_use import read_client_use
 from console.change.runbook.context import RunbookContext, check_no_runbook_is_running, require_journal
+from console.change.runbook.deployment import list_final_questions
 from console.change.runbook.downtime import (
     describe_stopped_downtime,
     has_consent,
@@ -112,6 +113,7 @@ class RunbookRun:
             runbook_id=id,
             name=runbook.name,
             file=runbook.path.name,
+            folder=str(runbook.folder) if runbook.has_copies else None,
             text=runbook.text,
             values=values,
             defaults_version=DEFAULTS_VERSION,
@@ -233,6 +235,7 @@ class RunbookRun:
         progress = self.progress
         problem = await self._end_downtime()
         problems = [RunbookEvent(kind="changed", message=problem)] if problem else []
+        await self._context.session.poller.inspect(*list_final_questions(progress, self._context.session.snapshot))
         result = self._ending.choose_result()
         message = reduce(join_sentences, [*result.reasons, *result.notes] or [""])
         await self._record_end(result.outcome, message, result.state_by_machine)
@@ -332,7 +335,7 @@ class RunbookRun:
         elif reason := explain_needless_repeat(self.progress, rollback, earlier, snapshot):
             await self._context.record_stage_end(task, "left out", reason)
             yield RunbookEvent(kind="left out", task=task, message=reason)
-        elif rollback.is_work:
+        elif rollback.is_work and not rollback.is_for_deployment:
             async for event in self._roll_back_work(rollback.key, task):
                 yield event
         else:
@@ -363,6 +366,7 @@ class RunbookRun:
 
     async def _finish_command(self) -> AsyncIterator[RunbookEvent]:
         """Wait for a command that may still run: until its end, nothing else may stop or return its node."""
+        await self._stage.close_copies()
         for key, _ in self._stage.list_unfinished_commands():
             if task := find_task(self.progress, key):
                 async for event in self._run_stage(task):

@@ -15,6 +15,7 @@ from console.change.actions.members.member_settings import (
     describe_special_settings,
     find_present_settings,
 )
+from console.change.actions.nodes.copy_file import PATTERN_AND_HINT_BY_FIELD, check_field
 from console.change.planning.registry import find_action
 from console.change.runbook.certificates import TLS_SELECTORS
 from console.change.runbook.command_lines import (
@@ -32,8 +33,9 @@ from console.change.runbook.conditions import (
 )
 from console.change.runbook.error import RunbookError
 from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
-from console.change.runbook.tables import PLACEHOLDER_PATTERN, RunbookTable, walk_stages
+from console.change.runbook.tables import PLACEHOLDER_PATTERN, RunbookTable, StageTable, fill_placeholders, walk_stages
 from console.change.runbook.toml_lines import describe_path, find_line
+from console.change.runbook.url_headers import check_header
 from console.change.runbook.validation import validate_runbook
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import PlanError
@@ -123,26 +125,52 @@ class Runbook:
     @property
     def may_ask(self) -> bool:
         """Whether a stage can need a person, as a command does if sudo refuses it."""
-        return any(s.question or s.manual or s.runs_command for _, s in walk_stages("$", self.table.stages))
+        return any(s.question or s.manual or s.works_on_host for _, s in walk_stages("$", self.table.stages))
 
     @property
     def has_commands(self) -> bool:
         return any(stage.runs_command for _, stage in walk_stages("$", self.table.stages))
 
+    @property
+    def has_copies(self) -> bool:
+        return any(stage.copy for _, stage in walk_stages("$", self.table.stages))
+
+    @property
+    def folder(self) -> Path:
+        """Where the relative paths of its copies begin."""
+        return self.path.absolute().parent
+
     def choose_stage_kinds(self, values: Mapping[str, ParameterValue]) -> Runbook:
         """The runbook as it runs with these values: a stage without its command is a manual task."""
         has_commands = any(stage.has_command(values) for _, stage in walk_stages("$", self.table.stages))
         stages = [stage.choose_kind(values, has_commands=has_commands) for stage in self.table.stages]
+        if self.has_copies:
+            stages = [stage.locate_sources(self.folder, values) for stage in stages]
         return Runbook(self.name, replace(self.table, stages=stages), self.path, self.text)
 
     def check_commands(self, values: Mapping[str, ParameterValue]) -> None:
-        """Raises RunbookError if a new run must not begin with these commands and rollbacks."""
+        """Raises RunbookError if a new run must not begin with these commands, rollbacks, paths and headers."""
         for index, parameter in enumerate(self.table.parameters):
             parameter.check_command(values)
             if parameter.type == "command":  # the journal also gets the text of the runbook
                 self._check_no_secret(f"$.parameters[{index}].default", str(parameter.default or ""))
         for path, words in self.fill_word_lists(values).items():
             self._check_no_secret(path, shlex.join(words))
+        for path, stage in walk_stages("$", self.table.stages):
+            self._check_filled_fields(path, stage, values)
+
+    def _check_filled_fields(self, path: str, stage: StageTable, values: Mapping[str, ParameterValue]) -> None:
+        if stage.folder and not fill_placeholders(stage.folder, values).startswith("/"):
+            raise self.make_error(f"{path}.folder", "expected an absolute path")
+        try:
+            for field in PATTERN_AND_HINT_BY_FIELD if stage.copy else ():
+                check_field(field, fill_placeholders(getattr(stage, field), values))
+            for name, value in stage.headers.items():
+                check_header(name, value, values)
+        except PlanError as error:
+            raise self.make_error(f"{path}.{error.parameter}", error.problem) from None
+        except ValueError as error:
+            raise self.make_error(f"{path}.headers", str(error)) from None
 
     def fill_word_lists(self, values: Mapping[str, ParameterValue]) -> dict[str, tuple[str, ...]]:
         """The words of each command and rollback that is a list, by path. Raises RunbookError for an unsafe value."""

@@ -27,6 +27,7 @@ from console.change.runbook.selectors import SELECTORS, order_for_fewest_electio
 from console.change.runbook.stage_keys import find_stage_position, format_stage_label
 from console.change.runbook.tables import (
     CONSOLE_PLACE,
+    HOST_PARAMETER,
     NODES_PARAMETER,
     TARGET_PARAMETER,
     StageTable,
@@ -101,6 +102,11 @@ class StageTask(Immutable, kw_only=True):
         """The text with names in braces replaced."""
         return fill_placeholders(template, self.values)
 
+    def add_host(self, snapshot: Snapshot) -> StageTask:
+        """The task with a value for `{host}`. That is never stored, so no shared run can choose it."""
+        node = snapshot.find_node(self.nodes[0]) if self.nodes else None
+        return replace(self, values={HOST_PARAMETER: node.address, **self.values}) if node else self
+
     def list_action_targets(self, snapshot: Snapshot) -> tuple[str, ...]:
         """What its `on` means in this state."""
         if role := ROLE_BY_SELECTOR.get(self.stage.on):
@@ -111,7 +117,7 @@ class StageTask(Immutable, kw_only=True):
         on = self.fill_placeholders(self.stage.on)
         if on in SELECTORS:
             return SELECTORS[on](snapshot)
-        return (self._find_command_target(snapshot, on),) if self.stage.runs_command else (on,)
+        return (self._find_command_target(snapshot, on),) if self.stage.works_on_host else (on,)
 
     def _find_command_target(self, snapshot: Snapshot, on: str) -> str:
         """A node stands for its machine. A command on the console's machine is about the target, or the cluster."""
@@ -141,6 +147,8 @@ class StageTask(Immutable, kw_only=True):
         """Parameters of its action, without those that an empty parameter of the runbook leaves out."""
         if self.stage.runs_command:
             return self._make_command_parameters()
+        if self.stage.copy:
+            return {name: self.fill_placeholders(getattr(self.stage, name)) for name in ("copy", "to", "owner", "mode")}
         filled_in = {
             name: self.fill_placeholders(value) if isinstance(value, str) else value
             for name, value in self.stage.parameters.items()
@@ -160,6 +168,7 @@ class StageTask(Immutable, kw_only=True):
             "kind": "reboot" if stage.reboot else kind,
             "place": "console" if stage.on == CONSOLE_PLACE else "host",
             "user": stage.command_user,
+            "folder": self.fill_placeholders(stage.folder),
             "timeout": stage.fill_timeout_s(self.values),
             "rollback": self.fill_placeholders(rollback if isinstance(rollback, str) else shlex.join(rollback)),
         }

@@ -18,6 +18,7 @@ from console.change.journal import Journal, Record, events
 from console.change.journal.run_state import list_past_changes
 from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.planning.registry import find_action
+from console.change.runbook.conditions import RESTARTED_CONDITION
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title, list_stage_positions
@@ -69,6 +70,12 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """What each member of a target ran when that target was first reached."""
     process_ids: dict[str, dict[str, int]] = msgspec.field(default_factory=dict)
     """By the key of a stage: the main processes of its machine when it was first reached."""
+    tests_failing_before: set[str] = msgspec.field(default_factory=set)
+    """The keys of the URL tests that have failed before their target was changed."""
+    worked_at_by_target: dict[str, datetime] = msgspec.field(default_factory=dict)
+    """When the last command, copy or manual task for each target has ended, apart from a restart by hand."""
+    manual_copies: set[str] = msgspec.field(default_factory=set)
+    """The keys of the copies that were left to the operator, who has made them."""
     reached_stages: list[str] = msgspec.field(default_factory=list)
     """Their keys, in the order in which they were first reached."""
     old_fingerprints: dict[str, str] = msgspec.field(default_factory=dict)
@@ -162,6 +169,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                     self.reached_stages.append(event.stage)
                 self.stage_outcomes.pop(event.stage, None)
                 self.process_ids.setdefault(event.stage, event.process_ids or {})
+                self.tests_failing_before.update(event.failing_tests or ())
                 self.versions = (event.versions or {}) | self.versions
                 if event.boot_id is not None:
                     target = event.stage.partition("/")[2].removesuffix("/1")
@@ -173,10 +181,25 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                 for key in event.stages:
                     self.stage_outcomes.pop(key, None)
             case events.StageEnded():
-                self.stage_outcomes[event.stage] = event.outcome
+                self.stage_outcomes |= dict.fromkeys((event.stage, *(event.further_stages or ())), event.outcome)
+                self._note_work(event, at)
                 self.warned_stages.discard(event.stage)
                 if event.has_warning:
                     self.warned_stages.add(event.stage)
+
+    def _note_work(self, event: events.StageEnded, at: datetime) -> None:
+        if event.is_manual_copy:
+            self.manual_copies.add(event.stage)
+        position = find_stage_position(self.runbook, event.stage)
+        if position is None or position.parent_stage is None or event.outcome == "left out":
+            return
+        stage = position.stage
+        if (
+            (stage.command or stage.copy or stage.manual)
+            and not stage.read_only
+            and stage.unless != RESTARTED_CONDITION
+        ):
+            self.worked_at_by_target[event.stage.partition("/")[2].rpartition("/")[0]] = at
 
     def _apply_change(self, event: events.ChangeStarted, at: datetime) -> None:
         self.action_run_ids.pop((event.stage, event.target), None)  # keeps the order in which they ran
@@ -256,7 +279,7 @@ def read_change_records(journal: Journal, run: RunbookProgress) -> list[Record]:
 def has_changed_something(journal: Journal, run: RunbookProgress) -> bool:
     """Whether a manual task was done, or a change was sent and not rolled back at once. Raises JournalError."""
     done = (find_stage_position(run.runbook, key) for key, outcome in run.stage_outcomes.items() if outcome == "done")
-    if any(position and position.stage.kind in ("command", "reboot", "manual") for position in done):
+    if any(position and position.stage.kind in ("command", "copy", "reboot", "manual") for position in done):
         return True
     changes = list_past_changes(read_change_records(journal, run))
     if any(change.action == run_command.NAME and change.verified_step_count for change in changes):
@@ -266,7 +289,7 @@ def has_changed_something(journal: Journal, run: RunbookProgress) -> bool:
 
 def decode_runbook(start: events.RunbookBegan) -> Runbook:
     """The runbook of a run. Raises RunbookError if this version cannot read it."""
-    file = Path(start.file or f"{start.name}.toml")  # TOML or Markdown, by its suffix
+    file = Path(start.folder or "", start.file or f"{start.name}.toml")  # TOML or Markdown, by its suffix
     runbook = Runbook.decode(start.name, start.text, file)
     if start.defaults_version is None:
         _fill_in_former_defaults(runbook, start.values)

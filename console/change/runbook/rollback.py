@@ -7,15 +7,17 @@ from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
 from console.base.values.outcome import Outcome
-from console.change.actions.nodes import run_command
+from console.change.actions.nodes import copy_file
 from console.change.journal import Record, RunState, find_run
 from console.change.journal.stage_numbers import describe_stage_key, get_rolled_back_key
+from console.change.operations.nodes.machine_use import list_nodes_in_service
 from console.change.operations.pools.skipped_balancers import drop_balancers
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
-from console.change.planning.registry import find_action
+from console.change.planning.registry import WORK_ACTIONS, find_action
 from console.change.runbook.client_use import follows_downtime_rollback
 from console.change.runbook.commands import list_command_runs
-from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, find_host
+from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, URL_CONDITION, find_host
+from console.change.runbook.deployment import list_target_tasks, make_backup_number
 from console.change.runbook.operator import StageTask, find_task
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title
@@ -36,8 +38,12 @@ FAILING_SERVER_KEY = "failing server out"
 HEALTHY_NODE_KEY = "healthy node back"
 RESTORED_SERVER_KEY = "restored server back"
 REPEAT_KEY = "repeat for"
+RESTORE_KEY = "restore on"
+OUT_AGAIN_KEY = "out again"
+TEST_AGAIN_KEY = "test again"
 RELOADING_ACTIONS = ("reload", "rotate-certificates")
 """Like a restart, they only make a process load its files."""
+WITHDRAWING_EFFECTS = (Effect.DRAIN, Effect.MAINT, Effect.STOP)
 
 
 class PendingRollback(Immutable, kw_only=True):
@@ -54,6 +60,8 @@ class PendingRollback(Immutable, kw_only=True):
     """It reverses a manual task or a command, whose result clients may have used."""
     loads_files: bool = False
     """Its stage has made a process load the files of earlier work, so it comes after the rollback of that work."""
+    is_for_deployment: bool = False
+    """It is a part of the way back of a target that has got files, so it also runs after that target has returned."""
     nodes: tuple[str, ...] = ()
     """Those that its stage has changed; none: the stage does not say."""
     leftover: str = ""
@@ -88,9 +96,10 @@ def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> tuple[str
 
 
 def list_newest_changes(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[tuple[str, str, Plan]]:
-    """Stage, target and plan of the newest change of each target, if it is completed. Commands hold no state."""
-    commands = {run.run_id for _, run in list_command_runs(progress, records)}
-    changes = {target: (key, id) for (key, target), id in progress.action_run_ids.items() if id not in commands}
+    """Stage, target and plan of the newest change of each target, if it is completed. Work holds no state."""
+    runs = (find_run(records, id) for id in progress.action_run_ids.values())
+    work_ids = {run.run_id for run in runs if run and run.action in WORK_ACTIONS}
+    changes = {target: (key, id) for (key, target), id in progress.action_run_ids.items() if id not in work_ids}
     for target, (key, id) in changes.items():
         if (run := find_run(records, id)) and run.outcome.is_completed:
             with suppress(PlanDecodeError):
@@ -159,7 +168,72 @@ def list_rollbacks(progress: RunbookProgress, records: Sequence[Record], snapsho
             rollbacks.append(changes.pop(0))
         rollbacks.append(work)
     ordered = _move_repeats_after_restores([*rollbacks, *changes], snapshot)
-    return [*ordered, *_list_returns_of_failed_servers(progress, ordered, snapshot)]
+    ordered += list(_list_returns_of_failed_servers(progress, ordered, snapshot))
+    return _complete_deployments(progress, records, ordered, snapshot)
+
+
+def _complete_deployments(
+    progress: RunbookProgress, records: Sequence[Record], rollbacks: Sequence[PendingRollback], snapshot: Snapshot
+) -> list[PendingRollback]:
+    """Each target that has got files leaves again before their restore, and is tested afterwards.
+
+    That needs a way back for all work on it. Otherwise a target that has returned stays whole, and in service.
+    """
+    ordered = list(rollbacks)
+    restores = (each for each in rollbacks if each.task and each.task.stage.action == copy_file.RESTORE_NAME)
+    copies = filter(None, (find_task(progress, restore.key) for restore in restores))
+    for copy in {task.key.rpartition("/")[0] or task.key: task for task in copies}.values():  # the first of each target
+        tasks = list_target_tasks(progress.runbook, copy) or [copy]
+        keys = [task.key for task in tasks]
+        own = [index for index, each in enumerate(ordered) if each.key in keys and (each.is_work or each.loads_files)]
+        has_gap = any(each.key in keys and each.task is None and each.leftover for each in ordered)
+        if has_gap or any(task.stage.manual or task.stage.downtime or task.stage.reboot for task in tasks):
+            continue
+        if follows_downtime_rollback(progress, copy.key):  # the old files may need the old database
+            continue
+        for index in own:
+            ordered[index] = replace(ordered[index], is_for_deployment=True)
+        earlier = tasks[: keys.index(copy.key)]
+        for test, follows_return in reversed(list(_list_tests(progress, tasks[len(earlier) :]))):
+            returns = (i for i, each in enumerate(ordered) if each.key in keys and each.returns_node and follows_return)
+            ordered.insert(max(own[-1], *returns, 0) + 1, test)
+        ordered[own[0] : own[0]] = _list_second_withdrawals(progress, records, earlier)
+    return ordered
+
+
+def _list_second_withdrawals(
+    progress: RunbookProgress, records: Sequence[Record], tasks: Sequence[StageTask]
+) -> Iterator[PendingRollback]:
+    """The stages among these that have taken a node out of service, with the options that they had."""
+    task_by_key = {task.key: task for task in tasks}
+    for (key, target), id in progress.action_run_ids.items():
+        run = find_run(records, id)
+        if key in task_by_key and run and run.outcome is Outcome.DONE and run.effect in WITHDRAWING_EFFECTS:
+            parameters = tuple(task_by_key[key].parameters.items())
+            action = ReverseAction(action=run.action, target=target, parameters=parameters)
+            task = make_action_task(key, action, f"{target} {OUT_AGAIN_KEY}")
+            yield PendingRollback(
+                key=key, description=f"{run.action} {target} again", task=task, nodes=(target,), is_for_deployment=True
+            )
+
+
+def _list_tests(progress: RunbookProgress, tasks: Sequence[StageTask]) -> Iterator[tuple[PendingRollback, bool]]:
+    """The URL tests among these that have passed before the run, each with whether a return comes before it."""
+    follows_return = False
+    for task in tasks:
+        stage = task.stage
+        follows_return |= bool(stage.action) and find_action(stage.action).effect.returns_to_service
+        if URL_CONDITION in (stage.check, stage.wait) and task.key not in progress.tests_failing_before:
+            test = PendingRollback(
+                key=task.key,
+                description=f"repeat '{task.label}'",
+                task=replace(task, key=f"back/{task.key}/{TEST_AGAIN_KEY}"),
+                nodes=task.nodes,
+                loads_files=True,
+                is_for_deployment=True,
+                leftover=f"'{stage.name}' has not passed on the restored files",
+            )
+            yield test, follows_return
 
 
 def _move_repeats_after_restores(rollbacks: Sequence[PendingRollback], snapshot: Snapshot) -> list[PendingRollback]:
@@ -202,12 +276,15 @@ def _list_returns_of_failed_servers(
 def _list_work_rollbacks(
     progress: RunbookProgress, records: Sequence[Record], snapshot: Snapshot
 ) -> Iterator[PendingRollback]:
-    """Of manual tasks and commands. One that was only begun counts too, because it may have failed halfway."""
+    """Of manual tasks, commands and copies. One that was only begun counts too, because it may have failed halfway."""
     started = [(key, run) for key, run in list_command_runs(progress, records) if run.has_sent_changes]
     for key in progress.reached_stages:
         task = find_task(progress, key)
         outcome = progress.stage_outcomes.get(key)
         if task is None or outcome == "left out" or task.stage.read_only:
+            continue
+        if task.stage.copy:
+            yield from _list_restores(progress, records, task.add_host(snapshot))
             continue
         runs = [run for stage, run in started if stage == key]
         if task.stage.runs_command and not runs and outcome != "done":
@@ -216,6 +293,41 @@ def _list_work_rollbacks(
         is_done = outcome == "done" or any(run.outcome is Outcome.DONE for run in runs)
         if rollback := _make_work_rollback(progress, task, nodes, is_done=is_done):
             yield rollback
+
+
+def _list_restores(progress: RunbookProgress, records: Sequence[Record], task: StageTask) -> Iterator[PendingRollback]:
+    """One for each node to which a copy was tried. Only its host knows how far that has come."""
+    path = task.fill_placeholders(task.stage.to)
+    ids = {node: id for (key, node), id in progress.action_run_ids.items() if key == task.key}
+    if task.key in progress.manual_copies:
+        leftover = f"{path} was copied by hand"
+        nodes = task.nodes or tuple(ids)
+        yield PendingRollback(
+            key=task.key, description=leftover, task=None, nodes=nodes, leftover=leftover, is_leftover_certain=False
+        )
+        return
+    for node, id in reversed(ids.items()):
+        run = find_run(records, id)
+        is_done = run is not None and run.outcome is Outcome.DONE
+        purpose = f"{RESTORE_KEY} {node}"
+        is_untouched = is_done and (f"back/{task.key}/{purpose}", node) not in progress.action_run_ids
+        parameters = (
+            ("to", path),
+            (copy_file.BACKUP_PARAMETER, make_backup_number(progress, task.key)),
+            ("copied", "yes" if is_untouched else "perhaps"),
+        )
+        restore = make_action_task(
+            task.key, ReverseAction(action=copy_file.RESTORE_NAME, target=node, parameters=parameters), purpose
+        )
+        yield PendingRollback(
+            key=task.key,
+            description=f"restore {path} on {node}",
+            task=replace(restore, stage=replace(restore.stage, name="restore")),
+            nodes=(node,),
+            is_work=True,
+            leftover=f"{path} is not restored",
+            is_leftover_certain=is_done,
+        )
 
 
 def _list_named_nodes(task: StageTask, snapshot: Snapshot) -> tuple[str, ...]:
@@ -314,7 +426,10 @@ def explain_kept_out_server(
 def explain_needless_repeat(
     progress: RunbookProgress, rollback: PendingRollback, earlier: Sequence[PendingRollback], snapshot: Snapshot
 ) -> str | None:
-    """Why a stage that loads files is not repeated; None if it is, and for other rollbacks."""
+    """Why a stage is not repeated; None if it is, and for other rollbacks."""
+    if rollback.task and rollback.task.key.endswith(OUT_AGAIN_KEY) and rollback.task.stage.action != "stop":
+        [name] = rollback.nodes
+        return None if name in list_nodes_in_service(snapshot, name) else f"{name} is still out of service"
     if rollback.run_id or not rollback.loads_files or rollback.task is None:
         return None
     restores = (other for other in earlier if other.is_work and other.concerns(rollback, snapshot))
@@ -330,7 +445,12 @@ def _reverse_stage(stage: StageTable) -> StageTable:
     if isinstance(stage.rollback, str):
         return StageTable(name=stage.name, manual=stage.rollback, downtime=stage.downtime)
     return StageTable(
-        name=stage.name, command=stage.rollback, on=stage.on, user=stage.user, patience_s=stage.patience_s
+        name=stage.name,
+        command=stage.rollback,
+        on=stage.on,
+        user=stage.user,
+        folder=stage.folder,
+        patience_s=stage.patience_s,
     )
 
 
@@ -353,6 +473,10 @@ def describe_rollback_key(key: str) -> str:
         return DOUBT_TITLE
     if target in (FAILING_SERVER_KEY, HEALTHY_NODE_KEY, RESTORED_SERVER_KEY):
         return target
+    if target.endswith(OUT_AGAIN_KEY) or target.startswith(f"{RESTORE_KEY} "):
+        return target
+    if target == TEST_AGAIN_KEY:
+        return f"test {inner[0]} again"
     if target.startswith(f"{REPEAT_KEY} "):
         return f"repeat stage {number} for {target.removeprefix(f'{REPEAT_KEY} ')}"
     if target == MANUAL_KEY:
@@ -365,7 +489,7 @@ def _list_change_rollbacks(progress: RunbookProgress, records: Sequence[Record])
     first: dict[tuple[str, str], tuple[str, RunState]] = {}
     for (key, target), id in progress.action_run_ids.items():
         run = find_run(records, id)
-        if run is None or run.action == run_command.NAME:  # it never started, or has a rollback of its own
+        if run is None or run.action in WORK_ACTIONS:  # it never started, or has a rollback of its own
             continue
         is_own_stage = get_rolled_back_key(key) == key
         if is_own_stage and run.outcome is Outcome.DONE:

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from console.base.system.waiting import wait_until
 from console.base.values.outcome import Outcome
-from console.change.actions.nodes import run_command
+from console.change.actions.nodes import copy_file, run_command
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import RunState, events, find_run
 from console.change.operations.nodes.machine_use import list_nodes_in_service
@@ -24,15 +24,24 @@ from console.change.runbook.cluster_state import capture_state, list_outside_cha
 from console.change.runbook.command_folders import CommandFolders
 from console.change.runbook.commands import (
     convert_to_manual_task,
+    is_lab,
     list_command_runs,
     list_host_questions,
     list_start_questions,
     warn_of_earlier_start,
     warn_of_shared_values,
 )
-from console.change.runbook.conditions import find_host, list_condition_questions
+from console.change.runbook.conditions import URL_CONDITION, find_host, list_condition_questions
 from console.change.runbook.confirmation import explain_worsening, is_covered
 from console.change.runbook.context import RunbookContext
+from console.change.runbook.deployment import (
+    explain_needless_deployment,
+    find_copy_refusal,
+    list_early_copies,
+    list_first_questions,
+    list_target_tasks,
+    make_backup_number,
+)
 from console.change.runbook.downtime import has_consent, is_confirmed_by_consent
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.error import (
@@ -75,10 +84,12 @@ from console.change.runbook.target import check_condition, describe_target
 from console.change.runbook.tiers import explain_absent_tier
 from console.change.runbook.trial import ServerTrials
 from console.change.runbook.work_conditions import list_work_questions
+from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion
+from console.watch.inspection.file_copies import LAB_REFUSAL
 
 POLL_INTERVAL_S = 0.5
 RECOVERY_TIMEOUT_S = 10.0
@@ -114,11 +125,17 @@ class StageRunner:
     async def execute(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
         progress = self._progress
+        task = task.add_host(self._session.snapshot)
+        await self.close_copies()
         begun = self._list_begun_commands(task)
         has_begun = any(run.outcome is Outcome.DONE or not run.outcome.is_final for run in begun)
         questions = list_host_questions(task, self._session.snapshot)
         await self._session.poller.inspect(*questions, *list_start_questions(begun))
         await self._inspect(task, task.stage.unless)
+        if not has_begun and (needless := await self._check_copies(task)):
+            async for event in self._omit_target(task, needless):
+                yield event
+            return
         plans_change = bool(task.stage.planned_action) and not has_begun
         if not has_begun:
             await self._check_trials(task)
@@ -131,6 +148,7 @@ class StageRunner:
             node = find_host(snapshot, task.target)
             versions = {m.name: m.version for m in snapshot.replica_set.members if m.name in task.nodes and m.version}
             reached = replace(reached, boot_id=node.boot_id if node else "", versions=versions or None)
+            reached = replace(reached, failing_tests=await self._list_failing_tests(task) or None)
         await self._context.record(replace(reached, process_ids=await read_process_ids(self._session, task)))
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(task.stage.says))
         for change in (*postponed, *await self._follow_manual_downtime(task.stage)):
@@ -148,6 +166,45 @@ class StageRunner:
         async for event in self._do_work(task, undo_id):
             yield event
 
+    async def _check_copies(self, task: StageTask) -> str | None:
+        """Before the first stage of a target: why it needs none of them (deployment.py). Raises StageError."""
+        progress = self._progress
+        session = self._session
+        copies = list_early_copies(progress.runbook, task)
+        if not copies:
+            return None
+        await session.poller.inspect(*(each for copy in copies for each in list_host_questions(copy, session.snapshot)))
+        questions = list_first_questions(progress.runbook, task, session.snapshot, progress)
+        snapshot = await self._context.read_cluster(*questions)
+        if refusal := find_copy_refusal(progress.runbook, task, snapshot, progress):
+            raise StageError(refusal)
+        return explain_needless_deployment(progress.runbook, task, snapshot, progress)
+
+    async def _omit_target(self, task: StageTask, reason: str) -> AsyncIterator[RunbookEvent]:
+        """Leave out all stages of a target with one record, so that no resumed run has only a part of them."""
+        reached = events.StageReached(stage=task.key, title=task.title, cluster_state=self._context.cluster_state)
+        await self._context.record(replace(reached, is_compared=not self._progress.last_cluster_state))
+        yield RunbookEvent(kind="stage", task=task)
+        _, *others = list_target_tasks(self._progress.runbook, task)
+        await self._context.record_stage_end(task, "left out", reason, further_stages=(each.key for each in others))
+        yield RunbookEvent(kind="left out", task=task, message=reason)
+
+    async def _list_failing_tests(self, task: StageTask) -> tuple[str, ...]:
+        """Before a target gets files: the keys of its URL tests that fail now, as one for the new version does."""
+        tasks = list_target_tasks(self._progress.runbook, task)
+        if task.key in self._progress.reached_stages or not any(each.stage.copy for each in tasks):
+            return ()
+        tests = [each for each in tasks if URL_CONDITION in (each.stage.check, each.stage.wait)]
+        for test in tests:
+            await self._inspect(test, URL_CONDITION)
+        return tuple(test.key for test in tests if not check_condition(URL_CONDITION, self._session.snapshot, test).ok)
+
+    async def close_copies(self) -> None:
+        """Close the interrupted runs of copies and restores. A new plan sees what is left. Raises JournalError."""
+        for run in self._session.list_unfinished_runs() if self._progress.runbook.has_copies else ():
+            if run.action in copy_file.NAMES and run.run_id in self._progress.action_run_ids.values():
+                await self._session.close_run(run.run_id, "its runbook compares the file again")
+
     async def _check_trials(self, task: StageTask) -> None:
         """Raises StageError if a server on trial has failed, or has not served before a stage that may take a node out.
 
@@ -156,6 +213,8 @@ class StageRunner:
         stage = task.stage
         action = find_action(stage.planned_action) if stage.planned_action else None
         await self.trial_repair.wait_until_idle()
+        if self._progress.is_rolling_back and action and action.effect.takes_out_of_service:
+            await self.trials.wait_for_results(lambda: self.cancelled, task.nodes)  # those restored before it
         if self._progress.is_rolling_back or (action and (action.effect.adds_traffic or action.repairs_replica_set)):
             return
         self.trials.raise_if_failed()
@@ -170,7 +229,7 @@ class StageRunner:
         server = self._session.snapshot.find_server_of_service(plan.target)
         is_no_capacity = server is not None and not server.is_serving
         returns_node = plan.effect.takes_out_of_service if undo_id else plan.effect.returns_to_service
-        return is_no_capacity or returns_node or plan.action == run_command.NAME
+        return is_no_capacity or returns_node or plan.action in (run_command.NAME, copy_file.RESTORE_NAME)
 
     def interrupt_for_failed_trial(self) -> None:
         """Stop a change that is taking a node out, as long as it has not stopped the service of that node."""
@@ -264,6 +323,8 @@ class StageRunner:
         """Why the stage is left out; empty if it is not."""
         if task.stage.unless and (check := check_condition(task.stage.unless, snapshot, task, self._progress)).ok:
             return f"{check.name}: {check.actual}"
+        if task.stage.copy and is_lab(snapshot):
+            return LAB_REFUSAL
         absence = explain_absent_tier(snapshot, task.stage, task.fill_placeholders(task.stage.on))
         return absence or task.explain_missing_role(snapshot)
 
@@ -619,7 +680,11 @@ class StageRunner:
                 is_in_the_way = run.blocks_target and (run.action, run.target) == (task.stage.action, target)
                 if is_in_the_way or run.run_id == own_id:  # a new restart would leave its drained server drained
                     return await self._session.read_recovery_plan(run.run_id, roll_back=False), run.run_id
-            identity = {run_command.ID_PARAMETER: secrets.token_hex(8)} if task.stage.runs_command else {}
+            identity: dict[str, ParameterValue] = {}
+            if task.stage.runs_command:
+                identity[run_command.ID_PARAMETER] = secrets.token_hex(8)
+            elif task.stage.copy:
+                identity[copy_file.BACKUP_PARAMETER] = make_backup_number(self._progress, task.key)
             return await self._session.wait_for_plan(task.stage.planned_action, target, task.parameters | identity), ""
         except PlanError as error:
             raise StageError(str(error)) from None

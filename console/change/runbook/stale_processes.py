@@ -1,13 +1,14 @@
 """Finds the processes that may still run what a rollback has removed from the disk.
 
-The main process of each unit or container is read before a command with a rollback, and before that rollback. One that
-has started between these two moments, and still runs, has loaded its files before they were restored.
+The main process of each unit or container is read before a copy or a command with a rollback, and before that
+rollback. One that has started between these moments, and still runs, has loaded its files before they were restored.
 
 Example: `install` is reversed by `mv`, and the later `restart` by `reload`. The reload comes first, so PHP is stale.
 """
 
 from collections.abc import Iterable, Iterator
 
+from console.change.actions.nodes import copy_file
 from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.runbook.operator import RunbookSession, StageTask
 from console.change.runbook.progress import RunbookProgress
@@ -19,7 +20,8 @@ from console.cluster.snapshot.machines import find_machine
 async def read_process_ids(session: RunbookSession, task: StageTask) -> dict[str, int] | None:
     """The main processes on the machines of a command, by `unit on node`; None for other stages, and without units."""
     is_rollback = get_rolled_back_key(task.key) != task.key
-    if not (task.stage.command and (task.stage.rollback or is_rollback)):
+    is_file_change = task.stage.planned_action in copy_file.NAMES
+    if not (is_file_change or (task.stage.command and (task.stage.rollback or is_rollback))):
         return None
     targets = task.list_action_targets(session.snapshot)
     names = [node.name for node in _list_nodes(session.snapshot, targets) if node.service_parts]

@@ -2,8 +2,9 @@
 
     title, purpose, use_when, not_when, will_not
     [[parameters]]  name, type, says, default, choices
-    [[stages]]      name, says, and one of: action (with `on` and `with`), command (with `on`), reboot, check, wait,
-                    question, manual, or `each` with stages of its own that run for one target after the other
+    [[stages]]      name, says, and one of: action (with `on` and `with`), command (with `on`), copy (with
+                    `to` and `on`), reboot, check, wait, question, manual, or `each` with stages of its own
+                    that run for one target after the other
 
 `{name}` is replaced by the value of a parameter, `{target}` by the current target of an `each`. A file is TOML, or
 Markdown with TOML front matter (markdown.py).
@@ -11,12 +12,14 @@ Markdown with TOML front matter (markdown.py).
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
 
 import msgspec
 from msgspec.structs import replace
 
+from console.base.system.files import expand_home
 from console.base.values.duration import Duration
-from console.change.actions.nodes import run_command
+from console.change.actions.nodes import copy_file, run_command
 from console.change.runbook.command_lines import (
     fill_words,
     format_value,
@@ -26,13 +29,17 @@ from console.change.runbook.selectors import NO_NODES_KEYWORD
 from console.change.values.action import ParameterValue
 from console.ports.protocols.commands import SHELL_PROGRAM
 
-STAGE_KINDS = ("action", "command", "reboot", "check", "wait", "question", "manual", "each")
+STAGE_KINDS = ("action", "command", "copy", "reboot", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one, apart from a substitute."""
-WORK_KINDS = ("action", "command", "reboot", "manual")
+WORK_KINDS = ("action", "command", "copy", "reboot", "manual")
 SUBSTITUTE_BY_KIND = {"command": "manual", "reboot": "question"}
 """What a stage may have beside its kind, to be asked instead in a run without a command."""
 STAGE_KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
-    "on": ("action", "command"),
+    "on": ("action", "command", "copy"),
+    "to": ("copy",),
+    "owner": ("copy",),
+    "mode": ("copy",),
+    "folder": ("command",),
     "user": ("command",),
     "read_only": ("command",),
     "with": ("action",),
@@ -41,7 +48,7 @@ STAGE_KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "stages": ("each",),
     "only": ("each",),
     "also": ("each",),
-    "approval": ("action", "command", "reboot", "question", "manual"),
+    "approval": ("action", "command", "copy", "reboot", "question", "manual"),
     "downtime": ("action", "question", "manual"),
     "rollback": ("command", "manual"),
     "unless": tuple(kind for kind in STAGE_KINDS if kind != "each"),
@@ -53,8 +60,12 @@ OWN_USER = "you"
 """The value of `user` for the operator's login, without sudo."""
 PLACEHOLDER_PATTERN = re.compile(r"{([a-z_-]*)}")
 TARGET_PARAMETER = "target"
+HOST_PARAMETER = "host"
+"""Within an `each`: the address of the current target, unless the runbook has a parameter of that name."""
 NODES_PARAMETER = "nodes"
 """Within an `each machine`: the nodes of the current machine."""
+HeaderValue = str | dict[str, str]
+"""A text, or the reference to a secret."""
 
 
 class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -73,6 +84,15 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Of the command; empty: root on a host, and the operator on the console's machine."""
     read_only: bool = False
     """The command changes nothing."""
+    folder: str = ""
+    """Where the command and its rollback start."""
+    copy: str = ""
+    """A file of the console's machine. A relative path begins at the runbook's folder."""
+    to: str = ""
+    """Its path on the host."""
+    owner: str = ""
+    """Empty: that of the present file; the same for `mode`."""
+    mode: str = ""
     reboot: str = ""
     """When the host of the target is rebooted: one of REBOOT_MODES, or a parameter in braces."""
     check: str = ""
@@ -80,7 +100,8 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     wait: str = ""
     """Condition to wait for."""
     url: str = ""
-    """For URL_CONDITION, as are `expect_status` and `expect`."""
+    """For URL_CONDITION, as are `headers`, `expect_status` and `expect`."""
+    headers: dict[str, HeaderValue] = msgspec.field(default_factory=dict)
     expect_status: list[int | str] = msgspec.field(default_factory=list)
     expect: str = ""
     patience_s: float | str = 300.0
@@ -117,7 +138,14 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     @property
     def planned_action(self) -> str:
         """The action that makes its plans; empty for a stage without any."""
+        if self.copy:
+            return copy_file.COPY_NAME
         return run_command.NAME if self.runs_command else self.action
+
+    @property
+    def works_on_host(self) -> bool:
+        """Whether it needs the operator's own rights on a machine."""
+        return self.runs_command or bool(self.copy)
 
     @property
     def command_user(self) -> str:
@@ -136,7 +164,9 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         if isinstance(self.command, str):
             return SHELL_PROGRAM, fill_placeholders(self.command, values).strip()
         # The parameters were tested when the run began or was taken over, by the rules of that version.
-        return fill_words(self.command, values, accepted=values.keys() - {TARGET_PARAMETER, NODES_PARAMETER})
+        return fill_words(
+            self.command, values, accepted=values.keys() - {TARGET_PARAMETER, HOST_PARAMETER, NODES_PARAMETER}
+        )
 
     def list_word_lists(self) -> list[tuple[str, list[str]]]:
         """Its command and its rollback with the names of their fields, as far as they are lists of words."""
@@ -155,6 +185,12 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             is_asked = self.question and not has_commands and fill_placeholders(self.reboot, values) == "auto"
             return replace(self, reboot="") if is_asked else replace(self, question="")
         return replace(self, stages=[stage.choose_kind(values, has_commands=has_commands) for stage in self.stages])
+
+    def locate_sources(self, folder: Path, values: Mapping[str, ParameterValue]) -> StageTable:
+        """The stage with an absolute path in each `copy`."""
+        if self.copy:
+            return replace(self, copy=str(folder / expand_home(fill_placeholders(self.copy, values))))
+        return replace(self, stages=[stage.locate_sources(folder, values) for stage in self.stages])
 
     @property
     def asks_for_downtime(self) -> bool:

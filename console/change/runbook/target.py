@@ -11,6 +11,7 @@ from console.change.runbook.conditions import (
     CERTIFICATE_CONDITIONS,
     CONDITIONS,
     HOST_REBOOTED_CONDITION,
+    RESTARTED_CONDITION,
     SAME_SERIES_CONDITION,
     TARGET_CONDITIONS,
     URL_CONDITION,
@@ -22,7 +23,7 @@ from console.change.runbook.downtime import list_downtime_facts
 from console.change.runbook.operator import StageTask
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.tiers import check_tier_is_read
-from console.change.runbook.work_conditions import check_series, check_url
+from console.change.runbook.work_conditions import check_restarted, check_series, check_url
 from console.change.values.listing import format_limited_names
 from console.change.values.plan import Check
 from console.cluster.replication import oplog
@@ -40,6 +41,8 @@ def check_condition(
         return check_url(snapshot, task)
     if condition == SAME_SERIES_CONDITION:
         return check_series(snapshot, task, progress)
+    if condition == RESTARTED_CONDITION:
+        return check_restarted(snapshot, task, progress)
     if condition in VERSION_CONDITIONS:
         return VERSION_CONDITIONS[condition](snapshot, task.target, str(task.values[VERSION_PARAMETER]))
     if condition in CERTIFICATE_CONDITIONS:

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator
 from console.base.toml.decode import InvalidValueError
 from console.base.values.duration import DURATION_FORMAT_HINT
 from console.base.values.text import format_name_suggestion
-from console.change.actions.nodes import run_command
+from console.change.actions.nodes import copy_file, run_command
 from console.change.planning.registry import find_action
 from console.change.runbook.command_lines import (
     check_template,
@@ -25,6 +25,7 @@ from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.selectors import LOOP_SELECTORS, SELECTOR_BY_NODE_LIST_TYPE
 from console.change.runbook.tables import (
     CONSOLE_PLACE,
+    HOST_PARAMETER,
     NODES_PARAMETER,
     OWN_USER,
     PLACEHOLDER_PATTERN,
@@ -43,7 +44,15 @@ REBOOT_MODES = ("auto", "always", "never")
 URL_PATTERN = re.compile(r"/|https?://[^/@]+(/|$)")
 STATUS_PATTERN = re.compile(r"[1-5]\d\d(-[1-5]\d\d)?")
 DOWNTIME_ACTIONS = ("maint", "ready")
-LOOP_ONLY_NAMES = {("parameter", TARGET_PARAMETER), *(("condition", name) for name in LOOP_CONDITIONS)}
+TEMPLATE_FIELDS = (
+    *("says", "on", "question", "manual", "rollback", "reboot", "url", "expect"),
+    *("folder", "copy", "to", "owner", "mode"),
+)
+LOOP_ONLY_NAMES = {
+    ("parameter", TARGET_PARAMETER),
+    ("parameter", HOST_PARAMETER),
+    *(("condition", name) for name in LOOP_CONDITIONS),
+}
 """What exists only in the stages of an `each`."""
 
 
@@ -134,6 +143,7 @@ def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
         _check_action(stage, path)
     if stage.runs_command or isinstance(stage.rollback, list):
         _check_command(stage, path, names)
+    _check_copy(stage, path)
     _check_url(stage, path)
     if stage.each:
         _check_group(stage, path, names)
@@ -153,7 +163,9 @@ def _check_group(stage: StageTable, path: str, names: set[str]) -> None:
     for index, inner in enumerate(stage.stages):
         if inner.each:
             raise InvalidValueError(f"{path}.stages[{index}].each", "`each` cannot be nested")
-        _check_stage(inner, f"{path}.stages[{index}]", names | loop_names)
+        if HOST_PARAMETER not in names and f"{{{HOST_PARAMETER}}}" in inner.on:
+            raise InvalidValueError(f"{path}.stages[{index}].on", f'expected a node: write "{{{TARGET_PARAMETER}}}"')
+        _check_stage(inner, f"{path}.stages[{index}]", names | loop_names | {HOST_PARAMETER})
 
 
 def _list_placeholders(text: str, names: Collection[str]) -> list[str]:
@@ -163,9 +175,10 @@ def _list_placeholders(text: str, names: Collection[str]) -> list[str]:
 
 def _list_templates(stage: StageTable) -> Iterator[tuple[str, str]]:
     """Fields that can contain names in braces."""
-    for field in ("says", "on", "question", "manual", "rollback", "reboot", "url", "expect"):
+    for field in TEMPLATE_FIELDS:
         if isinstance(text := getattr(stage, field), str):
             yield field, text
+    yield from (("headers", value) for value in stage.headers.values() if isinstance(value, str))
     for name, value in stage.parameters.items():
         yield f"with.{name}", str(value)
     for field, words in stage.list_word_lists():
@@ -189,6 +202,13 @@ def _check_command(stage: StageTable, path: str, names: set[str]) -> None:
             check_template(words)
         except ValueError as error:
             raise InvalidValueError(f"{path}.{field}", str(error)) from None
+
+
+def _check_copy(stage: StageTable, path: str) -> None:
+    if stage.copy and not stage.to:
+        raise InvalidValueError(f"{path}.to", "missing: the path of the file on the host")
+    if stage.copy and stage.on in ("", CONSOLE_PLACE):
+        raise InvalidValueError(f"{path}.on", f'expected the node that gets the file, such as "{{{TARGET_PARAMETER}}}"')
 
 
 def _check_parameter_types(stage: StageTable, path: str, parameters: Iterable[ParameterTable]) -> None:
@@ -216,7 +236,9 @@ def _check_parameter_types(stage: StageTable, path: str, parameters: Iterable[Pa
 
 def _check_url(stage: StageTable, path: str) -> None:
     if URL_CONDITION not in (stage.check, stage.wait, stage.unless):
-        if field := next((field for field in ("url", "expect_status", "expect") if getattr(stage, field)), ""):
+        if field := next(
+            (field for field in ("url", "headers", "expect_status", "expect") if getattr(stage, field)), ""
+        ):
             raise InvalidValueError(f"{path}.{field}", f'allowed only with a condition: add wait = "{URL_CONDITION}"')
     elif not URL_PATTERN.match(stage.url):
         problem = 'expected a path such as "/health", or a URL such as "http://{target}:8080/health", without a login'
@@ -230,6 +252,8 @@ def _check_url(stage: StageTable, path: str) -> None:
 def _check_action(stage: StageTable, path: str) -> None:
     if stage.action == run_command.NAME:
         raise InvalidValueError(f"{path}.action", 'write command = ["PROGRAM", "ARGUMENT"] instead')
+    if stage.action in copy_file.NAMES:
+        raise InvalidValueError(f"{path}.action", 'write copy = "FILE" and to = "PATH" instead')
     try:
         action = find_action(stage.action)
     except PlanError as error:

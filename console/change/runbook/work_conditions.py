@@ -1,37 +1,60 @@
-"""The conditions that test the result of a runbook's work: a URL, and what a patch has changed."""
+"""The conditions that test the result of a runbook's work: a URL, a restart, and what a patch has changed."""
 
 from urllib.parse import quote
 
+from msgspec.structs import replace
+
 from console.base.secrets import hide_secrets
 from console.base.values.text import clean
+from console.base.values.times import format_time
 from console.change.operations.maintenance.versions import to_release_series
 from console.change.runbook.command_lines import format_value
 from console.change.runbook.commands import is_lab
-from console.change.runbook.conditions import SAME_SERIES_CONDITION, URL_CONDITION
-from console.change.runbook.operator import StageTask
+from console.change.runbook.conditions import (
+    RESTARTED_CONDITION,
+    SAME_SERIES_CONDITION,
+    URL_CONDITION,
+    check_restart_is_impossible,
+)
+from console.change.runbook.operator import StageTask, find_task
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.tables import TARGET_PARAMETER, fill_placeholders
 from console.change.values.plan import Check
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.questions import InstalledVersionQuestion, Question, UrlQuestion
+from console.cluster.snapshot.questions import ApplicationStartQuestion, InstalledVersionQuestion, Question, UrlQuestion
 
 
 def list_work_questions(condition: str, snapshot: Snapshot, task: StageTask) -> list[Question]:
     """What must be inspected before one of these conditions is evaluated."""
     if condition == URL_CONDITION:
         return [_make_url_question(snapshot, task)]
+    if condition == RESTARTED_CONDITION:
+        return [ApplicationStartQuestion(_get_server_name(snapshot, task))]
     if condition == SAME_SERIES_CONDITION:
         return [InstalledVersionQuestion(name) for name in _list_installed_members(snapshot, task)]
     return []
 
 
+def _get_server_name(snapshot: Snapshot, task: StageTask) -> str:
+    """A machine stands for its server."""
+    return next(filter(snapshot.find_app_server, task.nodes), next(iter(task.nodes), ""))
+
+
 def _make_url_question(snapshot: Snapshot, task: StageTask) -> UrlQuestion:
-    """A value is encoded, so it can add neither a query nor a host. A machine stands for its server."""
+    """A value is encoded, so it can add neither a query nor a host."""
     stage = task.stage
-    node = next(filter(snapshot.find_app_server, task.nodes), next(iter(task.nodes), ""))
+    node = _get_server_name(snapshot, task)
     values = {name: quote(format_value(value)) for name, value in {**task.values, TARGET_PARAMETER: node}.items()}
-    url = fill_placeholders(stage.url, values)
-    return UrlQuestion(node, url, tuple(stage.expect_status or ["200-299"]), task.fill_placeholders(stage.expect))
+    texts = {name: value for name, value in stage.headers.items() if isinstance(value, str)}
+    references = {name: value for name, value in stage.headers.items() if not isinstance(value, str)}
+    return UrlQuestion(
+        node,
+        fill_placeholders(stage.url, values),
+        tuple(stage.expect_status or ["200-299"]),
+        task.fill_placeholders(stage.expect),
+        tuple((name, task.fill_placeholders(text)) for name, text in texts.items()),
+        tuple((name, kind, place) for name, reference in references.items() for kind, place in reference.items()),
+    )
 
 
 def check_url(snapshot: Snapshot, task: StageTask) -> Check:
@@ -46,6 +69,36 @@ def check_url(snapshot: Snapshot, task: StageTask) -> Check:
         actual=result.detail if result else inspection.problem,
         expected=f"HTTP {' or '.join(map(str, question.statuses))}{text}",
     )
+
+
+def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> Check:
+    """The application has started after the last work on the target, so it cannot have older files in its memory.
+
+    If its host does not show that, a restart by this run counts, because its plan proves a stop and a start. Before the
+    work, as in a dry run, it holds if such a restart is possible.
+    """
+    server = _get_server_name(snapshot, task)
+    check = Check(name=f"application of {server}", ok=True, actual="", expected="started after its files changed")
+    worked_at = progress.worked_at_by_target.get(task.target) if progress else None
+    if progress is None or worked_at is None:
+        is_impossible = check_restart_is_impossible(snapshot, server).ok
+        return replace(check, ok=not is_impossible, actual="a person must restart it" if is_impossible else "restarts")
+    inspection = snapshot.get_inspection(ApplicationStartQuestion(server))
+    if start := inspection.application_start:
+        if start.is_before(worked_at):
+            actual = f"{start.name} has run since {format_time(start.started_at)}, and may still have the old files"
+            return replace(check, ok=False, actual=actual, fix=f"restart {start.name} on {server}, and retry")
+        return replace(check, actual=f"{start.name} has started after its files changed")
+    if _has_restarted(progress, server) and progress.changed_at_by_target[server] >= worked_at:
+        return replace(check, actual="restarted after its files changed")
+    return replace(check, ok=False, actual=f"not checked: {inspection.problem}", is_warning_only=True)
+
+
+def _has_restarted(progress: RunbookProgress, server: str) -> bool:
+    """Whether the newest change of this server is a restart, and is done."""
+    key = next((key for key, target in reversed(progress.action_run_ids) if target == server), "")
+    task = find_task(progress, key) if progress.stage_outcomes.get(key) == "done" else None
+    return task is not None and task.stage.action == "restart"
 
 
 def check_series(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> Check:

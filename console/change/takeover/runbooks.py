@@ -5,11 +5,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from console.base.values.text import join_names
-from console.change.actions.nodes import run_command
+from console.change.actions.nodes import copy_file, run_command
 from console.change.journal import RunState
 from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.operations.members.keep_away import KEEP_AWAY_PARAMETER
-from console.change.planning.registry import find_action
+from console.change.planning.registry import WORK_ACTIONS, find_action
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.batch import is_batch_runbook
 from console.change.runbook.library import BY_MACHINE_DIR, UNMANAGED_DIR
@@ -53,6 +53,8 @@ def check_run_matches_stage(
     if task := find_task(progress, stage_key):
         if run.action == run_command.NAME and (task.stage.runs_command or isinstance(task.stage.rollback, list)):
             return  # its run can only be followed, and never starts the command
+        if run.action in copy_file.NAMES and task.stage.copy:
+            return  # its run is closed, and this console plans a restore from its own runbook
         on = task.fill_placeholders(task.stage.on)
         targets = progress.targets.get(f"{stage_key}/on", ()) if on in SELECTORS else (on or run.target,)
         if on in ROLE_BY_SELECTOR:
@@ -73,7 +75,7 @@ def _list_repairs(key: str, targets: Iterable[str]) -> set[tuple[str, str]]:
 
 def check_parameters_match_stage(progress: RunbookProgress, key: str, plan: Plan) -> None:
     """Raises PlanError if the plan has other options than its stage."""
-    task = None if plan.action == run_command.NAME else find_task(progress, key)
+    task = None if plan.action in WORK_ACTIONS else find_task(progress, key)
     action = find_action(plan.action)
     proposed = {
         parameter.name: plan.parameters[parameter.name] for parameter in action.parameters if parameter.propose_value

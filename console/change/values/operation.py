@@ -118,6 +118,10 @@ class Operation:
     def affects_clients(self) -> bool:
         return not (self.is_wait or self.writes_only_files)
 
+    def list_changed_lines(self, plugins: PluginInstances) -> tuple[str, ...]:
+        """The masked difference that it makes to a file. It is only shown, and never stored."""
+        return ()
+
     def find_rejoin_problem(self, snapshot: Snapshot) -> str:
         """Why the node in `started_failover` must not get clients now; empty if it may."""
         return ""

@@ -242,6 +242,8 @@ class Plan(Immutable, kw_only=True):
     """Another operator, whose stop or hold of the target this plan ends."""
     new_node: NewNode | None = None
     """The lines for a target that is not in the cluster file."""
+    changed_lines: Uncompared[tuple[str, ...]] = ()
+    """Those of its operations. A stored plan lacks them."""
     hash_version: int = 2
     """1 for a plan that Watchkeeper 0.1 has stored."""
 

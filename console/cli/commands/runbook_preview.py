@@ -25,7 +25,13 @@ from console.cli.output.tables import format_row, print_labelled_values
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
 from console.presentation.rows import Row
-from console.presentation.runbooks import DRY_RUN_STATUS, list_dry_run_warnings, present_commands, present_machines
+from console.presentation.runbooks import (
+    DRY_RUN_STATUS,
+    list_dry_run_warnings,
+    present_commands,
+    present_files,
+    present_machines,
+)
 from console.presentation.short_plan import describe_reserves
 from console.session import Session
 
@@ -39,7 +45,7 @@ def print_dry_run_json(stages: Sequence[DryRunStage]) -> None:
 async def print_dry_run(
     session: Session, book: Runbook, values: Mapping[str, ParameterValue], stages: Sequence[DryRunStage]
 ) -> None:
-    """The machines, the result of each stage, the commands, and the worst moment."""
+    """The machines, the result of each stage, the commands, the files, and the worst moment."""
     is_for_people = sys.stdout.isatty()
     for machine in present_machines(book, values, session.snapshot):
         print_labelled_values([machine._replace(label=f"machine     {machine.label}")])
@@ -47,6 +53,8 @@ async def print_dry_run(
         print_labelled_values([_present_stage(book, stage, is_for_people=is_for_people)])
     for command in present_commands(stages):
         print_labelled_values([command._replace(label=f"command     {command.label}")])
+    for file in present_files(stages):
+        print_labelled_values([file._replace(value=f"file        {file.value}")])
     if elections := count_elections(stages):
         echo(f"elections   {elections} expected")
     if worst := combine_impacts(stages):

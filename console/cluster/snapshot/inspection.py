@@ -1,6 +1,6 @@
 """Facts about a node that only some actions need; they are read while it is planned or proved."""
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 
 from msgspec import field
@@ -11,6 +11,7 @@ from console.base.values.reason import ReasonCode, classify
 from console.cluster.snapshot.commands import CommandHost, CommandState
 from console.cluster.snapshot.database_access import AccessQuery, DatabaseAccess
 from console.cluster.snapshot.disk import DiskFacts
+from console.cluster.snapshot.file_comparison import FileComparison
 from console.cluster.snapshot.member_clients import MemberClients
 from console.cluster.snapshot.open_writes import OpenWrites
 from console.cluster.snapshot.preparation import Preparation
@@ -87,6 +88,9 @@ class InspectionTopic(StrEnum):
     REBOOT_NEED = "reboot need"
     INSTALLED_VERSION = "installed version"
     URL = "URL"
+    COPY = "copied file"
+    BACKUP = "former file"
+    APPLICATION_START = "start of the application"
 
 
 class HostTest(StrEnum):
@@ -275,6 +279,17 @@ class StopFacts(Immutable, kw_only=True):
     """The same for the unit or container that gets its size."""
 
 
+class ApplicationStart(Immutable):
+    """The oldest unit or container among those that answer the requests of a server."""
+
+    name: str
+    started_at: datetime
+    """By the console's clock. Hosts report whole seconds, so it may have been up to a second later."""
+
+    def is_before(self, moment: datetime) -> bool:
+        return self.started_at + timedelta(seconds=1) < moment
+
+
 class Inspection(Immutable, kw_only=True):
     """The facts of the requested topic, or the problem that prevents its action."""
 
@@ -315,6 +330,8 @@ class Inspection(Immutable, kw_only=True):
     database_access: tuple[DatabaseAccess, ...] = ()
     command_host: CommandHost | None = None
     command_state: CommandState | None = None
+    file_comparison: FileComparison | None = None
+    application_start: ApplicationStart | None = None
     installed_version: str = ""
     """Of the program that a member would run at its next start."""
     age_s: Uncompared[float | None] = None

@@ -252,11 +252,48 @@ class UrlQuestion(Question):
     url: str = ""
     statuses: tuple[int | str, ...] = ()
     text: str = ""
+    headers: tuple[tuple[str, str], ...] = ()
+    secret_headers: tuple[tuple[str, str, str], ...] = ()
+    """Name, kind of the secret, and its place: `("X-Key", "file", "~/key")`."""
 
     topic = InspectionTopic.URL
 
     @property
     def request(self) -> InspectionRequest:
         """With a digest, because requests are recorded, and a URL may have a token."""
-        digest = hashlib.sha256(repr((self.url, self.statuses, self.text)).encode()).hexdigest()
-        return replace(super().request, path=digest[:16])
+        asked = self.url, self.statuses, self.text, *self.headers, *self.secret_headers
+        return replace(super().request, path=hashlib.sha256(repr(asked).encode()).hexdigest()[:16])
+
+
+class CopyQuestion(Question):
+    """How does a file on the host differ from this one of the console's machine?"""
+
+    source: str = ""
+    path: str = ""
+    owner: str = ""
+    mode: str = ""
+
+    topic = InspectionTopic.COPY
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, path=self.path, operation=f"{self.owner} {self.mode} {self.source}")
+
+
+class BackupQuestion(Question):
+    """Does the host keep what was at this path before a copy?"""
+
+    path: str = ""
+    backup_number: int = 0
+
+    topic = InspectionTopic.BACKUP
+
+    @property
+    def request(self) -> InspectionRequest:
+        return replace(super().request, path=self.path, operation=str(self.backup_number))
+
+
+class ApplicationStartQuestion(Question):
+    """Since when do the processes run that answer the requests of this server?"""
+
+    topic = InspectionTopic.APPLICATION_START

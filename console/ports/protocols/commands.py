@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from console.base.values.immutable import Immutable
+from console.base.values.immutable import Immutable, Uncompared
 from console.cluster.snapshot.commands import CommandHost, CommandState
 
 SHELL_PROGRAM = "watchkeeper-shell"
@@ -26,6 +26,8 @@ class Command(Immutable, kw_only=True):
     user: str
     """Empty: the operator's login, without sudo."""
     timeout_s: float
+    folder: Uncompared[str] = ""
+    """Where it starts; empty: where a login does. The hash of a plan has it through the text of the command."""
 
 
 class CommandPort(Protocol):

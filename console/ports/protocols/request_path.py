@@ -1,6 +1,7 @@
 """The processes that get the requests of an application server. Only bundled plugins implement these protocols."""
 
 from collections.abc import Collection, Sequence
+from datetime import datetime
 from typing import Protocol, runtime_checkable
 
 from console.base.values.immutable import Immutable
@@ -59,3 +60,8 @@ class ReadsRequestPath(Protocol):
         self, node: str, ports: Collection[int], services: Sequence[NamedService]
     ) -> RequestPath:
         """Return the path from these ports; `services` are those of the node. Raises ShellError."""
+
+    async def read_application_start(
+        self, node: str, ports: Collection[int], services: Sequence[NamedService]
+    ) -> tuple[str, datetime]:
+        """Return the oldest service at the end of that path, and its start. Raises Refused or ShellError."""

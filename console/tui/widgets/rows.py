@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Sequence
 from rich.cells import cell_len
 from textual.content import Content
 
-from console.presentation.rows import Row, Section
+from console.presentation.rows import Row, Section, Verbatim
 from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_heading, draw_paragraph, pad_to_width
 from console.tui.widgets.symbols import format_status
@@ -32,7 +32,8 @@ def draw_rows(rows: Sequence[Row], width: int, indent: int = 2, *, quoted: Colle
         style = styles.BOLD if details else value_style
         crowded = sum(len(cell.text) for cell in prefix) > width // 2
         margin = indent + max(2, label_width) if crowded else None
-        lines.append(draw_paragraph(prefix, value, width, style, indent=margin, verbatim=row in quoted))
+        is_verbatim = row in quoted or isinstance(value, Verbatim)
+        lines.append(draw_paragraph(prefix, value, width, style, indent=margin, verbatim=is_verbatim))
         lines += draw_rows(details, width, indent + (len(shown_label) if value else 2))
         previous_label = label
     return lines

@@ -12,8 +12,9 @@ from collections.abc import Collection, Sequence
 
 from console.base.values.text import join_names
 from console.cluster.snapshot import Node
-from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.inspection import ApplicationStart, Verification
 from console.ports.capabilities import supports
+from console.ports.protocols import Refused, ShellError
 from console.ports.protocols.request_path import (
     NamedService,
     NamesService,
@@ -47,6 +48,18 @@ async def verify_application(
         return failure, failure
     sizes = _list_named_services(plugins.size_plugins.get(node.name))
     return judge_table(path, node, "service", services), judge_table(path, node, "size", sizes)
+
+
+async def read_application_start(plugins: PluginInstances, node: str, ports: Collection[int]) -> ApplicationStart:
+    """Raises Refused if it is unknown."""
+    reader = plugins.host_facts
+    if node not in plugins.shell_name_by_node or not supports(reader, ReadsRequestPath):
+        raise Refused("its host is not read")
+    services = _list_named_services(plugins.services.get(node))
+    try:
+        return ApplicationStart(*await reader.read_application_start(node, ports, services))
+    except ShellError as problem:
+        raise Refused(str(problem)) from None
 
 
 def judge_table(path: RequestPath, node: Node, table: str, named: Sequence[NamedService]) -> Verification | None:

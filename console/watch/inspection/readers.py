@@ -17,6 +17,7 @@ from console.watch.inspection.balancer_reload import BalancerReloader
 from console.watch.inspection.certificate_renewal import RenewalInspector, verify_server_certificate
 from console.watch.inspection.client_writes import verify_no_writes
 from console.watch.inspection.database_access import read_database_access
+from console.watch.inspection.file_copies import CopyInspector
 from console.watch.inspection.join_inspection import JoinInspector
 from console.watch.inspection.kernels import verify_upgrade_kernels
 from console.watch.inspection.long_writes import ListsOpenWrites, LongWriteReader
@@ -44,6 +45,7 @@ class InspectionReaders:
         hosts = StopInspector(plugins, nodes, get_snapshot)
         joins = JoinInspector(plugins, get_snapshot, read_installations)
         work = WorkInspector(plugins)
+        copies = CopyInspector(plugins)
         self._reader_by_type: dict[type[questions.Question], Callable[[Any], Awaitable[Inspection]]] = {
             questions.StopQuestion: partial(self._add_site_certificate, hosts.inspect_stop),
             questions.StartQuestion: partial(self._add_site_certificate, hosts.inspect_start),
@@ -68,6 +70,9 @@ class InspectionReaders:
             questions.RebootNeedQuestion: work.inspect_reboot_need,
             questions.InstalledVersionQuestion: work.inspect_installed_version,
             questions.UrlQuestion: work.inspect_url,
+            questions.CopyQuestion: copies.inspect_copy,
+            questions.BackupQuestion: copies.inspect_backup,
+            questions.ApplicationStartQuestion: hosts.inspect_application_start,
         }
         """The plugin of the replica set answers all others."""
 

@@ -54,7 +54,12 @@ class WorkInspector:
         return Inspection(request=question.request, installed_version=version)
 
     async def inspect_url(self, question: questions.UrlQuestion) -> Inspection:
-        expectations = {"expect_status": list(question.statuses), "expect": question.text}
+        expectations = {
+            "expect_status": list(question.statuses),
+            "expect": question.text,
+            "headers": dict(question.headers),
+            "secret_headers": {name: {kind: place} for name, kind, place in question.secret_headers},
+        }
         view = await self._plugins.request_url(question.url, question.node, expectations)
         is_up = view.health is Health.UP
         result = Verification(is_up, "answers as expected" if is_up else hide_secrets(view.reason))

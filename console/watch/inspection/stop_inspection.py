@@ -11,7 +11,7 @@ from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.snapshot.inspection import Inspection, InspectionTopic, StopFacts, Verification
 from console.cluster.snapshot.machines import is_same_machine
-from console.cluster.snapshot.questions import MachineQuestion, StartQuestion, StopQuestion
+from console.cluster.snapshot.questions import ApplicationStartQuestion, MachineQuestion, StartQuestion, StopQuestion
 from console.cluster.snapshot.services import list_service_peers
 from console.ports.capabilities import supports
 from console.ports.protocols import (
@@ -20,7 +20,7 @@ from console.ports.protocols import (
     Refused,
     VerifiesProcess,
 )
-from console.watch.inspection.application import verify_application
+from console.watch.inspection.application import read_application_start, verify_application
 from console.watch.inspection.configuration_checks import UNSUPPORTED, run_test, verify_node_configuration
 from console.watch.inspection.machine_check import MachineCheck, find_shell_name
 from console.watch.instances.plugin_instances import PluginInstances
@@ -52,6 +52,12 @@ class StopInspector:
         programs = _drop_running_programs(snapshot, node, self.list_programs(node))
         result = await verify_node_configuration(node.name, [*programs.values()], service, START_TEST_TIMEOUT_S)
         return Inspection(request=question.request, verification=result)
+
+    async def inspect_application_start(self, question: ApplicationStartQuestion) -> Inspection:
+        """Raises Refused if that cannot be read."""
+        ports = _list_server_ports(self._get_snapshot(), question.node)
+        start = await read_application_start(self._plugins, question.node, ports)
+        return Inspection(request=question.request, application_start=start)
 
     async def inspect_stop(self, question: StopQuestion) -> Inspection:
         """Raises Refused if the node has no service."""

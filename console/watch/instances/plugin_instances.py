@@ -211,6 +211,8 @@ class PluginInstances(Immutable, kw_only=True):
     get_log_reader: Callable[[], LogReader] = make_log_reader
     get_command_port: Callable[[], CommandPort] = make_command_port
     request_url: Callable[[str, str, Mapping[str, Any]], Awaitable[HealthView]] = _refuse_url
+    changed_lines: dict[tuple[str | None, str], tuple[str, ...]] = field(default_factory=dict)
+    """The masked difference of each file that a runbook would copy, by the marks of its two versions."""
 
     @classmethod
     def from_file(cls, file: ClusterFile) -> PluginInstances:

@@ -88,7 +88,8 @@ def find_refusal(host: CommandHost, user: str) -> str:
 def describe_work(command: Command) -> str:
     """`as root, for at most 1 h: dnf upgrade -y`."""
     line = describe_command(command.argv)
-    return f"as {command.user or 'you'}, for at most {format_rounded_duration(command.timeout_s)}: {line}"
+    folder = f", in {clean(command.folder)}" if command.folder else ""
+    return f"as {command.user or 'you'}{folder}, for at most {format_rounded_duration(command.timeout_s)}: {line}"
 
 
 def describe_command(argv: Sequence[str]) -> str:
@@ -125,12 +126,13 @@ def _make_command(node: str, parameters: Mapping[str, ParameterValue], host: Com
         argv=argv,
         user=str(parameters["user"]),
         timeout_s=float(parameters["timeout"]),
+        folder=str(parameters["folder"]),
     )
     if not host.is_lab:
         return command
     words = _list_plain_words(argv) or argv[1:]
     is_echo = _list_plain_words(argv)[:1] == (LAB_PROGRAM,)
-    return replace(command, user="", argv=words if is_echo else (LAB_PROGRAM, "not run:", *words))
+    return replace(command, user="", folder="", argv=words if is_echo else (LAB_PROGRAM, "not run:", *words))
 
 
 def _make_steps(command: Command, place: str, rollback: str, boot_id: str) -> tuple[Step, ...]:
@@ -185,6 +187,7 @@ ACTION = Action(
         _make_text_parameter("kind", "What the runbook declares", "change", "read", "reboot"),
         _make_text_parameter("place", "Where it runs", "host", "console"),
         _make_text_parameter("user", "Its user; empty: the operator's login"),
+        replace(_make_text_parameter("folder", "Where it starts"), omit_default_from_plan=True),
         _make_text_parameter("rollback", "What reverses it, only to be shown"),
         _make_text_parameter(ID_PARAMETER, "Its random ID; empty in a dry run"),
         Parameter(
