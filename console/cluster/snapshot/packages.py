@@ -1,0 +1,34 @@
+"""The updates that the package manager of a host knows of."""
+
+from enum import StrEnum
+
+from console.base.values.immutable import Immutable
+
+
+class UpdateState(StrEnum):
+    """Whether the proposed command installs an update."""
+
+    INSTALLABLE = "installable"
+    HELD = "held"
+    """The site or its distribution holds it back on purpose."""
+    BLOCKED = "blocked"
+    """Nobody holds it back, but it conflicts with other packages."""
+
+
+class UpdatedPart(StrEnum):
+    """What a package has, as far as an operator must know that before a patch."""
+
+    KERNEL = "kernel"
+    DATABASE = "database"
+    BALANCER = "balancer"
+
+
+class PendingUpdate(Immutable, kw_only=True):
+    """One package with a newer version."""
+
+    name: str
+    state: UpdateState = UpdateState.INSTALLABLE
+    part: UpdatedPart | None = None
+    installed_version: str | None = None
+    new_version: str | None = None
+    """Both only for the database, and without the epoch."""
