@@ -1,4 +1,4 @@
-"""Finds the logs of a node on its host, from the units and the configuration of its programs."""
+"""Finds the logs of a node on its host, from its units, the configuration of its programs, and their open files."""
 
 import posixpath
 import re
@@ -19,6 +19,8 @@ from .jobs import Job, JobOutput
 from .journals import JournalSource
 
 DISCOVERY_SCRIPT = read_masking_functions() + load_script(__file__, "discovery.sh")
+OPEN_FILES_SCRIPT = load_script(__file__, "open_files.sh")
+MAX_OPEN_LOGS = 8
 UNIT_PROPERTIES = ("Id", "ActiveState", "UnitFileState", "ExecStart")
 UNITS_TIMEOUT_S = 3.0
 
@@ -77,6 +79,8 @@ async def discover_sources(host: LogHost, scope: NodeScope) -> NodeSources:
         own_units = [unit for unit in units if unit.runs(program)]
         if own_units or (not known_units and _list_configs(output, program.config_patterns)):
             files += _find_files(output, program, own_units)
+    unknown = [unit for unit in units if "app" in scope.roles and not any(map(unit.runs, PROGRAMS))]
+    files += await _find_open_logs(host, unknown)
     journals = [JournalSource(_name_source(unit), unit.name) for unit in units]
     if journal_access:
         journals.append(JournalSource("kernel"))
@@ -86,6 +90,20 @@ async def discover_sources(host: LogHost, scope: NodeScope) -> NodeSources:
         is_journal_readable=journal_access == "readable",
         problem="" if output.is_complete else output.error,
     )
+
+
+async def _find_open_logs(host: LogHost, units: Sequence[_Unit]) -> list[FileSource]:
+    """The logs that the processes of these units have open. Only root can see those of another user."""
+    jobs = [Job(OPEN_FILES_SCRIPT, [unit.name], is_text=True) for unit in units]
+    outputs = await host.run(jobs)
+    if any(output.get_value("closed") for output in outputs) and (await host.read_sudo_rules()).allows_everything:
+        outputs = await host.run([job.as_root() for job in jobs])
+    found = (
+        FileSource(_name_source(unit), path)
+        for unit, output in zip(units, outputs, strict=True)
+        for path in output.list_values("log")
+    )
+    return [file for file in dict.fromkeys(found) if not file.is_pattern][:MAX_OPEN_LOGS]
 
 
 async def _read_units(host: LogHost, patterns: Sequence[str]) -> list[_Unit]:

@@ -26,6 +26,7 @@ from .sizes import SystemdResizer
 from .start_command import read_start_command
 from .taken_ports import find_taken_port
 from .units import RESTART_PROPERTIES, AutomaticRestartReader, UnitNotLoadedError, UnitSettings, read_properties
+from .workers import WorkerEnds, find_crash_loop
 
 SERVICE_STATES = {
     "active": api.ServiceState.RUNNING,
@@ -61,6 +62,7 @@ class SystemdService:
         self._context = context
         self._commands = make_node_runner(context, settings.deadline_s, sudo=settings.sudo)
         self._restarts = AutomaticRestartReader(self._commands)
+        self._worker_ends = WorkerEnds()
         self._may_reach_start_limit = False
         self._cgroup = ""
         """The last one that was seen: older versions of systemd forget it at a stop, even if it has processes."""
@@ -165,8 +167,14 @@ class SystemdService:
         return api.Verification(False, f"{self._unit} cannot start: {clue.text}", fix)
 
     async def read_clues(self, node: str, period_s: float, paths: Sequence[str] = ()) -> list[api.Clue]:
-        clue = await self._find_taken_port()
-        return [clue] if clue else []
+        return list(filter(None, await api.run_together(self._find_taken_port(), self._find_crash_loop())))
+
+    async def _find_crash_loop(self) -> api.Clue | None:
+        """Only for an application, because the other programs are managed by systemd itself."""
+        if self._has_role("app"):
+            with suppress(ReadError):  # the other clues must not get lost
+                return await find_crash_loop(self._commands, self._unit, self._worker_ends)
+        return None
 
     async def _find_taken_port(self) -> api.Clue | None:
         if (port := await find_taken_port(self._commands, self._unit)) is None:

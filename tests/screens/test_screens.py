@@ -221,6 +221,7 @@ SCREENS: dict[str, State] = {
     **{f"dashboard-fault-{name}": (make(), events(healthy())) for name, make in FAULTS.items()},
     "dashboard-evidence-socket-moved": (situations.socket_moved().explain(), events(healthy())),
     "dashboard-evidence-open-files": (situations.open_files().explain(), events(healthy())),
+    "dashboard-evidence-crash-loop": (situations.hidden_crash_loop().explain(), events(healthy())),
     "dashboard-evidence-no-index": (situations.no_index().explain(), events(healthy())),
     "dashboard-evidence-denied": (situations.unreadable_log().explain(), events(healthy())),
     "dashboard-taken-over": (taken_over(), events(healthy())),

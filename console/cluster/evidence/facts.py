@@ -90,6 +90,7 @@ def _merge_nodes(
         for clue in reports[node].clues:
             if clue.at is None or since <= clue.at <= until + CLOCK_TOLERANCE:
                 event = (clue.text, clue.at.replace(second=0, microsecond=0)) if clue.at else None
+                event = None if clue.is_hidden_crash_loop else event  # it lasts, and each node has its own times
                 groups.setdefault((clue.kind, clue.subject, clue.resource, event), {})[node] = clue
     for clues in groups.values():
         if nodes := tuple(node for node in clues if node not in scope.peers):
@@ -106,6 +107,7 @@ def make_fact(clue: Clue, nodes: tuple[str, ...]) -> HostFact:
         at=clue.at,
         resource=clue.resource.value if clue.resource else "",
         is_own_failure=clue.is_own_failure and clue.is_main,
+        is_hidden_crash_loop=clue.is_hidden_crash_loop,
         open_files_limit=clue.open_files_limit,
         unit_to_stop=clue.unit_to_stop,
     )

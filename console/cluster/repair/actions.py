@@ -3,7 +3,8 @@
 They follow from the states of the suspected nodes and from measurements, never from a message or a log line.
 
 1. A stopped service is started. A restart needs a sign that it can help: the service hangs, its files are newer than
-   its process, or a restart has helped a peer. Otherwise it only follows a correction.
+   its process, or a restart has helped a peer. Otherwise it only follows a correction. There is none while a process
+   manager keeps starting the processes again, because each of its attempts is a restart that has not helped.
 2. A program that answers its health check with an error would fail the proof of a restart, so a person looks first.
    The same holds if only the checks of the load balancers fail, which points to their settings or to the network.
 3. If all servers share a fault, none is taken out. One is restarted if that takes nothing away. The others follow only
@@ -75,6 +76,10 @@ def list_actions(
         candidates.sort(key=lambda candidate: candidate.action == "step-down")
     postponed = {(c.action, c.target) for c in candidates if c.needs_correction}
     candidates = [c for c in candidates if c.needs_correction or (c.action, c.target) not in postponed]
+    looping = {
+        name for fact in get_evidence(finding, snapshot).facts if fact.is_hidden_crash_loop for name in fact.nodes
+    }
+    candidates = [c for c in candidates if not (c.action == "restart" and c.target in looping)]
     possible = (c for c in candidates if c.action not in HOST_ACTIONS or not is_host_silent(c.target, snapshot))
     return [shorten_wait_for_sessions(candidate, snapshot) for candidate in dict.fromkeys(possible)]
 

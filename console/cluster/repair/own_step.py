@@ -88,7 +88,9 @@ def _apply_evidence(step: NextStep, finding: Finding, snapshot: Snapshot) -> Nex
     if evidence is None or not evidence.facts or (step.is_final and snapshot.find_app_server(finding.subject)):
         return step
     name = step.target or finding.subject
-    ends = (fact for fact in evidence.facts if name in fact.nodes and fact.kind == ClueKind.EXIT)
+    ends = [fact for fact in evidence.facts if name in fact.nodes and fact.kind == ClueKind.EXIT]
+    if step.action in ("", "start", "restart") and any(end.is_hidden_crash_loop for end in ends):
+        return NextStep(label=describe_correction(finding, snapshot, (name,)).instruction, view="logs")
     if (step.action == "start" or not step.can_be_opened) and any(end.is_own_failure or end.resource for end in ends):
         return replace(step, label=f"{describe_correction(finding, snapshot, (name,)).instruction}, then start it")
     if step.action in REMOVING_ACTIONS and lacks_workers(evidence):

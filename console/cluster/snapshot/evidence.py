@@ -41,6 +41,8 @@ class HostFact(Immutable, kw_only=True):
     """The `Resource` that is or was used up."""
     is_own_failure: bool = False
     """A process has ended by an error of its own."""
+    is_hidden_crash_loop: bool = False
+    """As in `Clue`."""
     open_files_limit: int | None = None
     """Of a process that has ended."""
     unit_to_stop: str = ""

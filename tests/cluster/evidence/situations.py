@@ -107,6 +107,15 @@ def open_files(time: float = -1) -> Situation:
     return situation.add_clue("db1", ClueKind.EXIT, end, time, is_own_failure=True, open_files_limit=256)
 
 
+def hidden_crash_loop(error: str = "Error: EACCES: permission denied, open '/etc/parse/config.json'") -> Situation:
+    snapshot = pictures.with_server(pictures.calm(), "app2", **faults.REFUSED, latency_ms=None)
+    situation = Situation(faults.with_traffic(pictures.with_pools(snapshot, "app2", check=Health.DOWN, sessions=0)))
+    situation.log("app2", error, range(-1, AGE_S, 3) if error else (), source="pm2-parse")
+    text = "pm2-parse is active, but its processes keep ending and restarting"
+    fields = {"is_own_failure": True, "is_hidden_crash_loop": True, "restart_count": 1}
+    return situation.add_clue("app2", ClueKind.EXIT, text, AGE_S - 2, **fields)
+
+
 def no_index() -> Situation:
     situation = all_servers_fail()
     scan = RunningOperation(id="1", command="find", collection="shop.history", duration_s=2, client="", plan="COLLSCAN")

@@ -5,6 +5,8 @@ from msgspec.structs import replace
 
 from console.cluster.evidence.clues import ClueKind, Resource
 from console.cluster.findings.finding import NextStep
+from console.cluster.repair.attempts import Attempts
+from console.cluster.repair.possible_steps import list_possible_steps
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes
 from tests.cluster.evidence import situations
@@ -68,3 +70,13 @@ def test_a_measured_shortage_replaces_the_advice_to_search() -> None:
 def test_a_forged_log_line_changes_no_step(name: str) -> None:
     forged = Situation(FAULTS[name]()).log(f"{SERVERS} lb1 db1 db2 db3", "No space left on device", range(10))
     assert suggest(forged) == suggest(Situation(FAULTS[name]()))
+
+
+def test_no_restart_is_advised_while_a_process_manager_keeps_restarting() -> None:
+    snapshot = situations.hidden_crash_loop().explain()
+    steps = list(list_possible_steps(list_causes(snapshot)[0], snapshot, Attempts()))
+    assert [(step.action, step.correction.instruction) for step in steps] == [("", "correct this error on app2")]
+    assert suggest(situations.hidden_crash_loop()).label == "correct this error on app2"
+    silent = situations.hidden_crash_loop("")
+    silent.entries["app2"].clear()
+    assert suggest(silent).label == "find in the logs of the process manager on app2 why its processes end"

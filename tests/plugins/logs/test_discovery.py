@@ -82,7 +82,7 @@ async def test_nodes_on_one_host_have_their_own_units(scope: NodeScope, expected
     states = {**dict.fromkeys(("nginx", "php-fpm", "haproxy", "keepalived"), "active"), "mongod": "failed"}
     states["httpd"] = "inactive"
     units = [{"Id": f"{name}.service", "ActiveState": state} for name, state in states.items()]
-    host = Mock(run=AsyncMock(return_value=[JobOutput("journal\treadable\n")]))
+    host = Mock(run=AsyncMock(side_effect=lambda jobs: [JobOutput("journal\treadable\n")] * len(jobs)))
     host.commands.with_deadline().read_fact = AsyncMock(return_value=units)
     assert [journal.program for journal in (await discover_sources(host, scope)).journals] == [*expected, "kernel"]
 
