@@ -296,8 +296,9 @@ class InitTemplate:
             if reason
         ]
         notes += self._describe_uncompared_servers()
-        notes += self._describe_repeated_checks()
-        notes += [f"the probe {url} {STATIC_FILE_PROBLEM}: {REPEATED_CHECK_FIX}" for url in self.static_probe_urls]
+        if not any(found.health_plugin for found in self.inventories.values()):
+            notes += self._describe_repeated_checks()
+            notes += [f"the probe {url} {STATIC_FILE_PROBLEM}: {REPEATED_CHECK_FIX}" for url in self.static_probe_urls]
         if self.is_health_token_missing:
             notes.append("the application's own health check needs its token: repeat with --health-token FILE")
         elif self.servers and "path" not in self.shared_health_check:

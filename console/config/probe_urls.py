@@ -1,4 +1,8 @@
-"""Recognizes a probe that tests no more than the health check, a static file, or another probe."""
+"""Recognizes a probe that tests no more than the health check, a static file, or another probe.
+
+That is no fault if the application has a health check of its own, as Passwork has: only that check reaches the
+application without a login. The probe then tests the way to the web server, and nothing better can be advised.
+"""
 
 from collections.abc import Iterable
 from urllib.parse import urlsplit
@@ -7,7 +11,10 @@ from console.base.values.masking import split_query_secrets
 
 REPEATED_CHECK_PROBLEM = "only repeats the health check, which may pass while clients fail"
 STATIC_FILE_PROBLEM = "only gets a static file, which is also served while the application is down"
-REPEATED_CHECK_FIX = "set `url` to a cheap page that reads from the database, and `expect` to a text on it"
+REPEATED_CHECK_FIX = (
+    "set `url` to a cheap page that reads from the database, and `expect` to a text on it; "
+    "if all such pages need a login, keep this probe"
+)
 
 
 def repeats_health_check(url: str, health_paths: Iterable[str]) -> bool:

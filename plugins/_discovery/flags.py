@@ -2,29 +2,35 @@
 
 import textwrap
 from collections.abc import Mapping
+from posixpath import join
 
 from console import api
 from plugins._shared.host.node_paths import PLAIN_PATH_PATTERN
 from plugins.flag_file.settings import FlagSettings
 from plugins.flag_file.web_server_lines import TEST_SUFFIX, format_apache_lines, format_nginx_lines
 
-FIND_LOG_SCRIPT = "ls -t /var/log/nginx/*access*log /var/log/apache2/*access*log /var/log/httpd/*access*log | head -n 1"
+FIND_LOG_SCRIPT = """
+ls -t "$@" /var/log/nginx/*access*log /var/log/apache2/*access*log /var/log/httpd/*access*log | head -n 1"""
 """The log that was written last: the load balancer's checks never stop. `config test` proves the choice."""
+CONTAINER_LOG = "log/nginx/access.log"
+"""On the host, below the folder of Passwork's Docker build."""
 
 
 def check_flag_path(path: str) -> None:
     FlagSettings(path=path)
 
 
-async def find_access_log(shell: api.Shell) -> str:
-    log = (await shell.run(["sh", "-c", FIND_LOG_SCRIPT])).stdout.strip()
+async def find_access_log(shell: api.Shell, inventory: api.Inventory) -> str:
+    folder = inventory.application_settings.get("directory")
+    own_logs = [join(folder, CONTAINER_LOG)] if folder else []
+    log = (await shell.run(["sh", "-c", FIND_LOG_SCRIPT, "sh", *own_logs])).stdout.strip()
     return log if PLAIN_PATH_PATTERN.fullmatch(log) else ""
 
 
 async def propose_flags(shell: api.Shell, inventory: api.Inventory, path: str) -> tuple[Mapping[str, str], str]:
     """If no unit shows which web server runs there, the text has the lines of both."""
     settings = FlagSettings(path=path)
-    log = await find_access_log(shell)
+    log = await find_access_log(shell, inventory)
     has_nginx = any("nginx" in name for name in inventory.services)
     has_apache = any("apache" in name or "httpd" in name for name in inventory.services)
     parts = [("Run:", f"sudo touch {settings.flag}{TEST_SUFFIX}\n")]

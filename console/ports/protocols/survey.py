@@ -31,7 +31,7 @@ class SurveysHosts(Protocol):
     async def read_application(self, shell: Shell, inventory: Inventory) -> WrittenApplication:
         """Return the settings of the application, without its database login."""
 
-    async def find_access_log(self, shell: Shell) -> str:
+    async def find_access_log(self, shell: Shell, inventory: Inventory) -> str:
         """Return the path of the web server's log of requests; empty if none is found."""
 
     async def propose_flags(self, shell: Shell, inventory: Inventory, path: str) -> tuple[Mapping[str, str], str]:

@@ -24,7 +24,14 @@ from console.config.probe_urls import (
 )
 from console.ports.capabilities import mark_unsupported_backends, supports
 from console.ports.flags import KeepsFlags
-from console.ports.protocols import BalancerPort, JournalCopy, LooksAtConfiguration, NotKept, ReadsBack
+from console.ports.protocols import (
+    BalancerPort,
+    DescribesApplication,
+    JournalCopy,
+    LooksAtConfiguration,
+    NotKept,
+    ReadsBack,
+)
 from console.watch.connections.row import (
     DEFAULT_FIX_HINT,
     CheckFailed,
@@ -70,6 +77,7 @@ def make_server_and_balancer_tests(
     health_paths = set(_list_health_paths(file))
     repeats = [repeats_health_check(str(table.get("url", "")), health_paths) for table in file.table.probes]
     probes = zip(plugins.probers, repeats, strict=True)
+    has_own_check = supports(plugins.health, DescribesApplication)
     return [
         *(runner.run(node.name, "health", partial(_check_health, plugins, node)) for node in servers),
         *(
@@ -78,7 +86,7 @@ def make_server_and_balancer_tests(
         ),
         *(runner.run(f"journal copy {name}", "answers", partial(_check_copy, port)) for name, port in copies),
         *(
-            runner.run(prober.empty_result.name, "probe", partial(_check_probe, prober, same))
+            runner.run(prober.empty_result.name, "probe", partial(_check_probe, prober, same, has_own_check))
             for prober, same in probes
         ),
     ]
@@ -224,7 +232,8 @@ async def _check_copy(port: JournalCopy) -> str:
     return "can be read back"
 
 
-async def _check_probe(prober: Prober, is_health_check: bool) -> str:
+async def _check_probe(prober: Prober, is_health_check: bool, has_own_check: bool) -> str:
+    """`has_own_check`: the health check is one that was made for this application (probe_urls.py)."""
     reply = await prober.port.look()
     if classify(reply.reason).code in TUNNEL_FAILURES:
         raise CheckFailed(reply.reason)
@@ -234,12 +243,13 @@ async def _check_probe(prober: Prober, is_health_check: bool) -> str:
         raise CheckFailed(reply.reason, UNEXPECTED_ANSWER_FIX)
     if reply.failure:
         raise CheckFailed(reply.reason, FIX_BY_FAILURE.get(reply.failure, UNREACHABLE_FIX))
-    if is_health_check:
+    if is_health_check and not has_own_check:
         raise CheckWarned(f"it {REPEATED_CHECK_PROBLEM}", REPEATED_CHECK_FIX.capitalize())
-    if reply.is_static_file:
+    if reply.is_static_file and not has_own_check:
         raise CheckWarned(f"it {STATIC_FILE_PROBLEM}", REPEATED_CHECK_FIX.capitalize())
     if reply.is_inconclusive:
         raise CheckWarned(f"{reply.reason} does not show whether clients are served", INCONCLUSIVE_FIX.capitalize())
     latency = "" if reply.latency_ms is None else f" in {reply.latency_ms:.0f} ms"
     expiry = reply.certificate_expires_at
-    return f"answered{latency}" + (f"; certificate valid until {format_date(expiry)}" if expiry else "")
+    kind = " with a static file" if reply.is_static_file else ""
+    return f"answered{kind}{latency}" + (f"; certificate valid until {format_date(expiry)}" if expiry else "")

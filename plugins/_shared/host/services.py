@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Mapping, Sequence
+from itertools import dropwhile
 from pathlib import PurePosixPath
 
 from console import api
@@ -39,6 +40,7 @@ USES_PODMAN_SCRIPT = """[ -n "$CONTAINER_HOST$CONTAINER_CONNECTION" ] || [ -d ~/
 """Its status is 1 for a user without containers. Podman's first command would create a storage in that user's home."""
 FIND_CONTAINER_SCRIPT = "grep -qsE '^(conmon|containerd-shim)' /proc/[0-9]*/comm"
 CRON_PATTERN = re.compile(r"(?<![a-z])(crond?|supercronic)(?![a-z])")
+INIT_WORD_PATTERN = re.compile(r"(?:.*/)?(?:tini|dumb-init|catatonit|docker-init)|-[gsvw]*|--")
 
 
 class Service(api.Immutable, kw_only=True):
@@ -73,9 +75,14 @@ class Service(api.Immutable, kw_only=True):
     """Path in the container, and path on the host."""
 
     @property
+    def own_arguments(self) -> tuple[str, ...]:
+        """Without those of an init program that only starts the real command, as in `tini -- supercronic`."""
+        return tuple(dropwhile(INIT_WORD_PATTERN.fullmatch, self.arguments))
+
+    @property
     def runs_cron(self) -> bool:
         """By its name or its command: a container for cron usually has the image of the application."""
-        return any(CRON_PATTERN.search(word) for word in (self.name, *self.arguments[:1]))
+        return any(CRON_PATTERN.search(word) for word in (self.name, *self.own_arguments[:1]))
 
     def matches_program(self, pattern: str) -> bool:
         return any(re.fullmatch(pattern, name) for name in (self.program, self.name.removesuffix(".service")))

@@ -1,12 +1,15 @@
 """What `init` concludes from the answers of hosts that differ from the booted ones."""
 
 import json
+from pathlib import Path
 from typing import Any, cast
 
 import pytest
 
 from console import api
+from plugins._discovery.flags import find_access_log
 from plugins._discovery.inventory import InventoryReader
+from plugins._shared.host.local import LocalShell
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 NGINX_DUMP = "# configuration file /nginx.conf:\nserver { listen 443; fastcgi_pass 10.88.0.2:9000; }"
@@ -63,7 +66,14 @@ async def test_containers_give_the_paths_on_the_host() -> None:
     assert server.application_settings["directory"] == "/srv/passwork"
 
 
-@pytest.mark.parametrize(("cron_name", "command"), [("passwork_cron", []), ("passwork_tasks", ["crond", "-f"])])
+@pytest.mark.parametrize(
+    ("cron_name", "command"),
+    [
+        ("passwork_cron", []),
+        ("passwork_tasks", ["crond", "-f"]),
+        ("tasks", ["tini", "--", "supercronic", "-quiet", "/server/schedule"]),
+    ],
+)
 async def test_the_cron_container_marks_a_task_server_and_is_not_its_size(cron_name: str, command: list[str]) -> None:
     folders = [
         {"Destination": f"/server/{name}", "Source": f"/passwork/{name}"} for name in ("www", "conf/keys", "log/app")
@@ -123,3 +133,11 @@ async def test_the_configuration_file_of_a_container_is_named_by_its_path_on_the
     container = json.dumps(["/db", "mongo:8.0", {}, ["mongod", "-f", "/conf/mongod.conf"], mounts, {}, 0, 0, 0, {}])
     answers = {"docker ps": "1", "docker inspect": container, "/srv/conf/mongod.conf": "storage: {dbPath: /data}"}
     assert (await read("member", 27017, answers)).settings["config_path"] == "/srv/conf/mongod.conf"
+
+
+async def test_the_access_log_of_the_docker_build_is_found(tmp_path: Path) -> None:
+    log = tmp_path / "log/nginx/access.log"
+    log.parent.mkdir(parents=True)
+    log.touch()
+    inventory = api.Inventory(application_settings={"directory": str(tmp_path)})
+    assert await find_access_log(LocalShell(), inventory) == str(log)
