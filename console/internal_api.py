@@ -12,6 +12,7 @@ from console.base.values.text import pluralize as pluralize
 from console.cluster.merging.unmanaged import IMPLICIT_BACKEND_NAME as IMPLICIT_BACKEND_NAME
 from console.cluster.merging.unmanaged import make_assumed_entry as make_assumed_entry
 from console.cluster.snapshot.bypass import RECENT_REQUEST_S as RECENT_REQUEST_S
+from console.cluster.snapshot.file_comparison import FileRights as FileRights
 from console.cluster.snapshot.packages import PendingUpdate as PendingUpdate
 from console.cluster.snapshot.packages import UpdatedPart as UpdatedPart
 from console.cluster.snapshot.packages import UpdateState as UpdateState
@@ -24,6 +25,7 @@ from console.ports.flags import SERIES_PROBE_AGENT as SERIES_PROBE_AGENT
 from console.ports.flags import CheckAnswer as CheckAnswer
 from console.ports.flags import LoggedRequests as LoggedRequests
 from console.ports.flags import RequestsInFlight as RequestsInFlight
+from console.ports.host_preparation import FilePlace as FilePlace
 from console.ports.host_preparation import FileState as FileState
 from console.ports.key_masking import KEY_MASK as KEY_MASK
 from console.ports.key_masking import read_masking_functions as read_masking_functions

@@ -1,4 +1,4 @@
-"""Places files on a new host, and reads those that it needs from another one, as root with the operator's own rights.
+"""Places files on a host, and reads those that a new host needs from another one, with the operator's own root rights.
 
 The content of a file may be a key. It is therefore only in the input and the output of a command: never in its
 arguments, in an error, in a kept answer, or in a file that lasts, other than its destination.
@@ -6,11 +6,12 @@ arguments, in an error, in a kept answer, or in a file that lasts, other than it
 
 import base64
 import re
+from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
 from console import api
-from console.internal_api import FileState, report_edit
+from console.internal_api import FilePlace, FileRights, FileState, report_edit
 from plugins._shared.host import sudo
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 from plugins._shared.host.output import describe_failure, override_output_limit
@@ -18,7 +19,10 @@ from plugins._shared.host.own_rights import make_root_runner
 from plugins._shared.host.scripts import REPLACE_FILE_PATH, load_functions, load_script
 
 SCRIPT = load_functions(REPLACE_FILE_PATH) + load_script(__file__, "root_files.sh")
+EXAMINE_SCRIPT = load_script(__file__, "examine_file.sh")
 COMMAND_TIMEOUT_S = 20.0
+MIN_BYTES_PER_S = 256 * 1024
+"""A large file gets further time, for a slow connection."""
 MAX_FILE_BYTES = 2**20
 RECORDING_PATTERN = re.compile(r"(?<![!\w])log_(input|output|stdin|stdout)\b")
 """With these options, sudo writes what a command reads or prints to a disk."""
@@ -41,6 +45,26 @@ class RootFiles:
                 is_copyable="copyable" in properties,
                 free_backup_number=int(number),
             )
+
+    async def examine(self, path: str, owner: str) -> FilePlace:
+        root = await self._open()
+        user, _, group = owner.partition(":")
+        result = await root.run(("sh", "-c", EXAMINE_SCRIPT, "sh", path, user, group), privileged=True)
+        if result.status:
+            raise api.Refused(describe_failure(replace(result, stdout="")))
+        with reject_malformed(f"unexpected answer about {path} from {root.host}"):
+            wanted_owner, *present = result.stdout.splitlines()
+            if not present:
+                return FilePlace(wanted_owner=wanted_owner)
+            present_owner, mode, age_s, digest = present[0].rsplit(" ", 3)
+            changed_at = datetime.now(UTC) - timedelta(seconds=int(age_s) + 1)  # the host counts whole seconds
+        rights = FileRights(present_owner, mode)
+        return FilePlace(wanted_owner=wanted_owner, rights=rights, changed_at=changed_at, digest=digest)
+
+    async def has_backup(self, file: api.NeededFile) -> bool:
+        root = await self._open()
+        result = await root.run(_make_argv("print_backup", file.path, file.backup_number), privileged=True)
+        return root.get_output(result).strip() == "kept"
 
     async def read(self, path: str) -> bytes:
         """It is sent like a change, because the answers to reads are shared and kept."""
@@ -66,14 +90,18 @@ class RootFiles:
     async def _open(self) -> CommandRunner:
         root = await make_root_runner(self._commands)
         if root.uses_sudo and (option := RECORDING_PATTERN.search((await sudo.read_rules(root)).stdout)):
-            raise api.Refused(f"sudo on {root.host} has `{option[0]}`, and would record a key")
+            raise api.Refused(
+                f"sudo on {root.host} has `{option[0]}`, and would record the content of a file, which may be a key"
+            )
         return root
 
     async def _send(self, task: str, argv: tuple[str, ...], path: str, stdin: str = "") -> str:
         root = await self._open()
         failure = f"cannot {task} {path} on {root.host}"
         try:
-            result = await root.send_change(argv, stdin=stdin)
+            result = await root.with_deadline(COMMAND_TIMEOUT_S + len(stdin) / MIN_BYTES_PER_S).send_change(
+                argv, stdin=stdin
+            )
         except api.Unclear:  # its message can quote the whole script
             raise api.Unclear(f"{failure}: the host has not answered") from None
         if result.status:

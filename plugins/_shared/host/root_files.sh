@@ -16,6 +16,8 @@ refuse() { echo "$*" >&2; exit 1; }
 
 has_backup() { exists "$1-$2" || exists "$1-$2.absent"; }
 
+print_backup() { if has_backup "$stem" "$1"; then echo kept; fi; }
+
 # Watchkeeper 0.8 kept a backup beside its file, and its interrupted runs are still resumed and rolled back.
 find_backup() { if has_backup "$beside" "$1"; then stem=$beside; fi; }
 

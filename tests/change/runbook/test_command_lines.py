@@ -177,5 +177,5 @@ def test_a_mistake_in_a_stage_is_named(stage: str, problem: str) -> None:
 
 def test_the_runbook_of_the_guide_is_valid_and_short() -> None:
     text = GUIDE.read_text().split("```toml\n")[1].split("```")[0]
-    assert len(Runbook.decode("t", text, Path("t.toml")).table.stages[0].stages) == 5
-    assert len(text.splitlines()) <= 30
+    assert len(Runbook.decode("t", text, Path("t.toml")).table.stages[0].stages) == 6
+    assert len(text.splitlines()) <= 25

@@ -24,15 +24,38 @@ from tests.change.runbook.operator import Says, begun, followed
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
-GUIDE = Path(__file__).parents[3] / "docs" / "how-to" / "write-a-runbook.md"
+EXAMPLE = """
+title = "Install the PHP settings"
+purpose = "A new php.ini takes effect, one server after the other."
+
+[[stages]]
+name = "one at a time"
+each = "each app server"
+  [[stages.stages]]
+  name = "take out"
+  action = "maint"
+  on = "{target}"
+  [[stages.stages]]
+  name = "install"
+  command = ["install", "-b", "-m", "644", "/srv/new/php.ini", "/etc/php.ini"]
+  rollback = ["mv", "/etc/php.ini~", "/etc/php.ini"]
+  on = "{target}"
+  [[stages.stages]]
+  name = "restart"
+  command = ["systemctl", "restart", "php-fpm"]
+  rollback = ["systemctl", "restart", "php-fpm"]
+  on = "{target}"
+  [[stages.stages]]
+  name = "test"
+  wait = "one primary"
+  timeout = 60
+  [[stages.stages]]
+  name = "put back"
+  action = "ready"
+  on = "{target}"
+"""
 RESTART_ROLLBACK = '  rollback = ["systemctl", "restart", "php-fpm"]\n'
 RESTART_COMMAND = '  command = ["systemctl", "restart", "php-fpm"]\n'
-
-
-def read_example() -> str:
-    """That of the guide, without the test of a URL, which the servers in memory do not have."""
-    [text] = re.findall(r"```toml\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
-    return re.sub(r'  wait = "the URL answers"\n  url = .*\n', '  wait = "one primary"\n', text)
 
 
 class Settings:
@@ -67,13 +90,13 @@ def hosts(monkeypatch: pytest.MonkeyPatch) -> SimulatedHosts:
         (True, 0, "rolled back", "as before", Admin.READY),
         (False, 5, "incomplete", "changed: 'restart' has no rollback; ", Admin.MAINT),
     ],
-    ids=["the guide", "a restart without a rollback"],
+    ids=["a restart as its own rollback", "a restart without a rollback"],
 )
 async def test_a_machine_is_as_before_only_if_its_process_runs_the_restored_file(
     tmp_path: Path, hosts: SimulatedHosts, has_rollback: bool, code: int, outcome: str, state: str, admin: Admin
 ) -> None:
     settings = Settings(hosts)
-    text = read_example() if has_rollback else read_example().replace(RESTART_ROLLBACK, "")
+    text = EXAMPLE if has_rollback else EXAMPLE.replace(RESTART_ROLLBACK, "")
     async with memory_session(tmp_path) as (session, world):
         async with send_traffic(session, world, lambda name: name in settings.loaded, 1, 0.25):
             run, _ = await followed(await begun(session, Says(), text))
@@ -93,7 +116,7 @@ async def test_a_machine_is_as_before_only_if_its_process_runs_the_restored_file
 async def test_a_restart_by_the_console_is_repeated_after_the_file_is_restored(
     tmp_path: Path, hosts: SimulatedHosts
 ) -> None:
-    text = read_example().replace(RESTART_COMMAND + RESTART_ROLLBACK, '  action = "restart"\n')
+    text = EXAMPLE.replace(RESTART_COMMAND + RESTART_ROLLBACK, '  action = "restart"\n')
     async with memory_session(tmp_path) as (session, world):
         run, _ = await followed(await begun(session, Says(lambda task: task.key != "1/app1/5"), text))
         run = await RunbookRun.resume(session, operator := Says(), run.progress.id)
@@ -121,7 +144,7 @@ async def test_a_process_that_is_older_than_the_restored_file_is_noticed(
         return replace(await look(service), parts=(ServicePart(name="php-fpm", process_id=100 + restarts),))
 
     monkeypatch.setattr(MemoryService, "look", look_with_process)
-    text = read_example().replace(RESTART_ROLLBACK, RESTART_ROLLBACK.replace("restart", verb))
+    text = EXAMPLE.replace(RESTART_ROLLBACK, RESTART_ROLLBACK.replace("restart", verb))
     async with memory_session(tmp_path) as (session, _):
         run, _ = await followed(await begun(session, Says(lambda task: task.key != "1/app1/5"), text))
         run = await RunbookRun.resume(session, Says(), run.progress.id)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from console.base.system.files import write_atomically
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused
@@ -27,10 +28,12 @@ def file() -> ClusterFile:
 
 @pytest.fixture
 async def site_url() -> AsyncIterator[str]:
-    """Every page shows `version 2`, apart from /gone."""
+    """Every page shows `version 2`, apart from /gone, and from /private without its headers."""
 
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        status = 404 if b" /gone " in await reader.read(4096) else 200
+        request = await reader.read(4096)
+        is_denied = b" /private " in request and b"X-App: shop\r\nX-Key: hunter2\r\n" not in request
+        status = 404 if b" /gone " in request or is_denied else 200
         writer.write(f"HTTP/1.1 {status} X\r\nContent-Length: 9\r\nConnection: close\r\n\r\nversion 2".encode())
         writer.close()
 
@@ -67,3 +70,12 @@ async def test_status_and_text_decide(tmp_path: Path, site_url: str, fields: str
         run, _ = await followed(await begun(ann, operator, RUNBOOK + fields))
     assert run.progress.outcome == ("stopped" if problem else "done"), operator.problems
     assert not problem or problem in operator.problems[0].problem
+
+
+async def test_headers_are_sent_and_their_secret_is_not_stored(tmp_path: Path, site_url: str) -> None:
+    write_atomically(tmp_path / "key", "hunter2\n")
+    fields = f'url = "/private"\nheaders = {{ X-App = "shop", X-Key = {{ file = "{tmp_path}/key" }} }}'
+    async with open_console(tmp_path, "ann", lambda text: f'{text}\n[[probes]]\nurl = "{site_url}"\n') as ann:
+        run, _ = await followed(await begun(ann, operator := Says(), RUNBOOK + fields))
+        stored = repr([record.body for record in ann.journal.read_records()])
+    assert (run.progress.outcome, "hunter2" in stored) == ("done", False), operator.problems

@@ -12,6 +12,8 @@ import pytest
 from msgspec.structs import replace
 
 from console.api import NeededFile, Refused
+from console.internal_api import FilePlace, FileRights
+from console.watch.inspection.file_copies import MAX_SOURCE_BYTES
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.root_files import MAX_FILE_BYTES, SCRIPT, RootFiles
 from tests.plugins.support.sudo_host import FULL_SUDO, USER_ID, SudoHost
@@ -180,3 +182,30 @@ async def test_content_that_is_cut_off_replaces_nothing(tmp_path: Path) -> None:
     assert {file.read_bytes() for file in tmp_path.iterdir()} == {b"old"}
     await LocalShell().run(["sh", "-c", SCRIPT, "sh", "restore", str(path), f"{path}.backup", "1"])
     assert list(tmp_path.iterdir()) == [path]
+
+
+async def test_a_copy_is_examined_before_and_after_it_is_placed(files: RootFiles, folder: Path) -> None:
+    path = str(folder / ODD_NAME)
+    content = os.urandom(MAX_SOURCE_BYTES)
+    place = await files.examine(path, "daemon")
+    assert place == FilePlace(wanted_owner="daemon:daemon")
+    file = NeededFile(path=path, owner=place.wanted_owner, mode="640", backup_number=2**32)
+    await files.place(file, content)
+    place = await files.examine(path, "0")
+    assert (place.wanted_owner, place.rights) == ("root:daemon", FileRights("daemon:daemon", "640"))
+    assert (place.digest, await files.has_backup(file)) == (hashlib.sha256(content).hexdigest(), True)
+    await files.restore(file)
+    assert (list_contents(folder), await files.has_backup(file)) == ({}, False)
+
+
+async def test_a_place_that_no_copy_can_have_is_refused(files: RootFiles, folder: Path) -> None:
+    (folder / "file").touch()
+    (folder / "link").symlink_to("file")
+    for name, owner, problem in (
+        ("link", "", f"it is a link: write {folder}/file"),
+        ("file/below", "", "file is no folder"),
+        (".", "", "it is a folder"),
+        ("file", "root:nosuch", "the host has no group nosuch"),
+    ):
+        with pytest.raises(Refused, match=problem):
+            await files.examine(f"{folder}/{name}", owner)
