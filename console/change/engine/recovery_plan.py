@@ -6,9 +6,11 @@ from msgspec.structs import replace
 
 from console.change.engine.reconcile import StepObservation, find_resume_step, find_rollback_blocker
 from console.change.journal import RunState
-from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
-from console.change.operations.pools.unreachable_balancers import (
+from console.change.operations.pools.skipped_balancers import (
+    drop_pools_of_skipped_balancers,
     find_unreachable_balancers,
+)
+from console.change.operations.pools.unreachable_balancers import (
     warn_of_unreachable_balancer,
 )
 from console.change.planning.data_wait import PlanFactory

@@ -5,8 +5,8 @@ from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.engine.sender import OperationSender
+from console.change.operations.pools.configuration_operations import promises_to_last
 from console.change.operations.pools.operations import RemoveSavedStates
-from console.change.operations.pools.persist_option import promises_to_last
 from console.change.values.plan import Plan
 from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot
 from console.ports.protocols import Refused, SavesStates

@@ -29,7 +29,7 @@ from console.change.engine.state_keeper import StateKeeper
 from console.change.engine.step_prover import ServiceDegraded, StepProver
 from console.change.operations.members.handover import adopt_present_primary
 from console.change.operations.members.long_writes import CUT_OFF
-from console.change.operations.pools.failed_servers import returns_failed_server
+from console.change.planning.rules.servers import returns_failed_server
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.events import join_sentences
 from console.change.values.plan import Detour, Step

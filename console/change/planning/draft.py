@@ -10,9 +10,12 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
+from console.base.values.text import join_names
 from console.change.drills.results import DrillHistory
+from console.change.operations.pools.proofs import HasAdminState
+from console.change.operations.pools.skipped_balancers import list_used_balancers
 from console.change.values.action import Action
-from console.change.values.plan import Check, Plan, merge_checks
+from console.change.values.plan import Check, Plan, Step, merge_checks
 from console.cluster.fault_tolerance.impact import Risk
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Snapshot
@@ -59,13 +62,49 @@ class Replacement(Immutable):
     new: Check | None = None
 
 
-Remark = Check | str | Risk | Lead | Replacement
+class Refusal(Immutable):
+    """A failed check that makes all steps and other checks meaningless."""
+
+    check: Check
+
+
+class Skipped(Immutable):
+    """The load balancers that the steps leave out. The plan is valid only while they stay in that state."""
+
+    down: tuple[str, ...]
+    unreachable: tuple[str, ...]
+
+    @property
+    def state_fingerprint(self) -> tuple[tuple[str, str], ...]:
+        states = {"down": self.down, "unreachable": self.unreachable}
+        return tuple((f"{name} health", state) for state, names in states.items() for name in names)
+
+    def mark_step(self, step: Step) -> Step:
+        """Return the step that names them. A server is not stopped after one has returned, and sends it traffic."""
+        if isinstance(step.precondition, HasAdminState):
+            precondition = replace(
+                step.precondition,
+                down_balancers=tuple(sorted({*step.precondition.down_balancers, *self.down})),
+                unreachable_balancers=tuple(sorted({*step.precondition.unreachable_balancers, *self.unreachable})),
+            )
+            return replace(step, precondition=precondition)
+        if step.op.is_wait or not any(list_used_balancers(step.op)):
+            return step
+        return replace(step, description=f"{step.description} (without {join_names((*self.down, *self.unreachable))})")
+
+
+Remark = Check | str | Risk | Lead | Replacement | Refusal | Skipped
 """A text is a note."""
 Rule = Callable[[Draft], Iterable[Remark]]
 
 
 def add_remarks(plan: Plan, remarks: Sequence[Remark]) -> Plan:
     """The plan with the remarks of one rule. Of an earlier check and a new one with its name, the worse one stays."""
+    if refusals := _select(remarks, Refusal):
+        return replace(plan, checks=tuple(each.check for each in refusals), steps=(), notes=(), hold=None)
+    for skipped in _select(remarks, Skipped):
+        steps = tuple(map(skipped.mark_step, plan.steps))
+        plan = replace(plan, steps=steps, state_fingerprint=(*plan.state_fingerprint, *skipped.state_fingerprint))
     leads = [remark.remark for remark in remarks if isinstance(remark, Lead)]
     leading_checks = _select(leads, Check)
     replacements = {remark.old: remark.new for remark in _select(remarks, Replacement)}

@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.actions.pools.slots import list_dns_backends
 from console.change.operations.pools.persist_option import NO, PERSIST_PARAMETER
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.planning.draft import ConsoleRecords, Draft, Rule, add_remarks
@@ -26,6 +25,7 @@ from console.change.planning.rules import (
     preparation,
     running_syncs,
     servers,
+    skipped_balancers,
     slow_console,
     start_at_boot,
     tagged_reads,
@@ -41,6 +41,12 @@ from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Refused
 from console.watch.instances.plugin_instances import PluginInstances
 
+REACH_RULES: tuple[Rule, ...] = (
+    skipped_balancers.check_clients_of_unreachable_balancers,
+    skipped_balancers.warn_of_skipped_balancers,
+    outside_balancers.require_managed_balancer,
+)
+"""Which load balancers the steps reach. These rules come first, because commands and records depend on that."""
 RULES: tuple[Rule, ...] = (
     outside_balancers.warn_of_unlisted_holder,
     outside_balancers.warn_of_remaining_requests,
@@ -84,12 +90,16 @@ def make_plan(
 ) -> Plan:
     """What an action would do in an observed or predicted snapshot. Raises PlanError."""
     action = find_action(name)
-    plan = add_commands(_draft_steps(action, snapshot, target, parameters), plugins)
-    plan = _add_records(plan, snapshot, records)
-    for rule in RULES:
-        draft = Draft(plan=plan, snapshot=snapshot, action=action, plugins=plugins, records=records)
-        if remarks := list(rule(draft)):
-            plan = add_remarks(plan, remarks)
+
+    def apply_rules(plan: Plan, rules: tuple[Rule, ...]) -> Plan:
+        for rule in rules:
+            draft = Draft(plan=plan, snapshot=snapshot, action=action, plugins=plugins, records=records)
+            if remarks := list(rule(draft)):
+                plan = add_remarks(plan, remarks)
+        return plan
+
+    plan = apply_rules(_draft_steps(action, snapshot, target, parameters), REACH_RULES)
+    plan = apply_rules(_add_records(add_commands(plan, plugins), snapshot, records), RULES)
     return grade_plan(snapshot, plan, action.tier)
 
 
@@ -97,8 +107,9 @@ def _draft_steps(action: Action, snapshot: Snapshot, target: str, parameters: Ma
     if not target and action.needs_target:
         targets = ", ".join(action.list_targets(snapshot)) or "none"
         raise PlanError(f"{action.name} needs a target; there are: {targets}")
+    reachable = drop_pools_of_skipped_balancers(snapshot) if action.changes_pools else snapshot
     try:
-        return action.make_plan(snapshot, target, parameters)
+        return action.make_plan(reachable, target, parameters)
     except PlanError as error:
         if error.unknown_name == target and (suggestion := suggest_node_of_same_machine(snapshot, action, target)):
             raise PlanError(suggestion, unknown_name=target) from None
@@ -123,7 +134,7 @@ def _complete_hold(plan: Plan, snapshot: Snapshot) -> PlannedHold | None:
         return None
     fault = find_own_fault(snapshot, plan.target) if plan.effect.takes_out_of_service else plan.hold.fault
     is_downtime = downtime.belongs_to_downtime(snapshot, plan) and not snapshot.unmanaged_balancer
-    dns_backends = list_dns_backends(snapshot, plan.target)
+    dns_backends = holds.list_dns_backends(snapshot, plan.target)
     return replace(plan.hold, fault=fault, is_downtime=is_downtime, dns_backends=dns_backends)
 
 

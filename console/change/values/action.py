@@ -192,6 +192,10 @@ class Action(Immutable, kw_only=True):
     """What is read from its target only for its plans. The tests before a start or a stop follow from its effect."""
     make_question: Callable[[str, Mapping[str, ParameterValue]], Question | None] = lambda target, given: None
     """A further question that depends on the given parameters; None if they are invalid."""
+    changes_pools: bool = False
+    """Its steps can change servers on the load balancers. It is drafted without those that are down or unreachable."""
+    unmanaged_fix: str | None = None
+    """The way on behind a load balancer that is not managed, with `{}` for the target; None: it works there too."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]

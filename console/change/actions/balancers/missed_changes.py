@@ -29,8 +29,7 @@ from console.change.operations.balancers.pool_state import (
     index_servers,
     make_balancer_view,
 )
-from console.change.operations.pools.configuration_operations import LineEdit
-from console.change.operations.pools.persist_option import must_last
+from console.change.operations.pools.configuration_operations import LineEdit, must_last
 from console.change.values.action import ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, Step, merge_checks

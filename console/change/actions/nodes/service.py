@@ -17,6 +17,7 @@ from console.change.actions.balancers import handover as addresses
 from console.change.actions.members import step_down
 from console.change.actions.pools import drain
 from console.change.actions.pools import servers as pool
+from console.change.actions.pools.pool_change import Restored, Withdrawn, draft_pool_change
 from console.change.operations.balancers.proofs import BalancerUp, OtherBalancersCanServe
 from console.change.operations.members.handover import DEFAULT_PERIOD_S
 from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
@@ -37,6 +38,7 @@ from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.action import Parameter, ParameterValue
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, PlanError, Step, make_wait_step
+from console.change.values.pool_change import PoolChange, join_changes
 from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.prediction import simulate_server_in_maint
@@ -145,11 +147,13 @@ def make_restart_steps(
         start = replace(start, description=Abridged(start.description, "start it again"))
     if not between:  # it is stopped again only to roll back those steps
         start = replace(start, undo=Wait(), undo_proof=None, undo_note="the service keeps running")
-    stop_steps = make_stop_steps(snapshot, roles, parameters)
-    return (*stop_steps, *between, start, *after_start, *_make_return_steps(snapshot, roles))
+    stop_steps = make_stop_steps(snapshot, roles, draft_withdrawals(snapshot, roles, parameters))
+    return (*stop_steps, *between, start, *after_start, *_make_return_steps(snapshot, roles, parameters))
 
 
-def _make_return_steps(snapshot: Snapshot, roles: NodeComponents) -> Iterator[Step]:
+def _make_return_steps(
+    snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
+) -> Iterator[Step]:
     """A peer that was down before is not waited for, because this restart need not repair it."""
     for each in roles.with_peers:
         is_peer = each is not roles
@@ -157,27 +161,35 @@ def _make_return_steps(snapshot: Snapshot, roles: NodeComponents) -> Iterator[St
         if is_peer and must_work and (each.app_server or each.in_replica_set or each.failover):
             proof = make_availability_proof(each)
             yield make_wait_step(f"wait until {proof.description}", proof, START_TIMEOUT_S)
-        yield from _make_restore_steps(snapshot, each, must_work=must_work)
+        if each.failover:
+            yield from _make_rejoin_steps(snapshot, each.node.name, each.failover)
+        elif each.app_server:
+            yield from draft_pool_change(snapshot, each.app_server, Restored(must_work), parameters).steps
 
 
 def make_stop_steps(
-    snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
+    snapshot: Snapshot, roles: NodeComponents, withdrawals: Mapping[str, PoolChange]
 ) -> tuple[Step, ...]:
-    """Take it out of service and stop it."""
-    deadline_s = float(parameters["deadline"])
-    steps = (step for each in roles.with_peers for step in _make_withdrawal_steps(snapshot, each, deadline_s))
+    """Take it out of service, write the lines that keep it there, and stop it."""
+    steps: list[Step] = []
+    for each in roles.with_peers:
+        handover = plan_step_down(snapshot, each)
+        steps += withdrawals[each.node.name].steps if each.app_server else ()
+        steps += handover.steps if handover else ()
+        steps += addresses.make_address_release_steps(snapshot, each.failover) if each.failover else ()
+    steps += join_changes(*withdrawals.values()).line_steps
     stop = make_stop_step(roles.node, _make_stop_precondition(roles), make_availability_proof(roles))
     names = join_names(each.node.name for each in roles.with_peers)
     return *steps, replace(stop, description=f"stop {roles.node.describe_service(names)}")
 
 
-def _make_withdrawal_steps(snapshot: Snapshot, roles: NodeComponents, deadline_s: float) -> tuple[Step, ...]:
-    handover = plan_step_down(snapshot, roles)
-    return (
-        *(pool.make_maint_steps(snapshot, roles.app_server, deadline_s, stops=True) if roles.app_server else ()),
-        *(handover.steps if handover else ()),
-        *(addresses.make_address_release_steps(snapshot, roles.failover) if roles.failover else ()),
-    )
+def draft_withdrawals(
+    snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
+) -> dict[str, PoolChange]:
+    """Return the change that takes each server of the service out. It lasts only for an action with `--persist`."""
+    wanted = Withdrawn(Admin.MAINT, stops=True)
+    servers = (each.app_server for each in roles.with_peers if each.app_server)
+    return {server.name: draft_pool_change(snapshot, server, wanted, parameters) for server in servers}
 
 
 def list_plan_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ...]:
@@ -256,20 +268,9 @@ def _make_stop_precondition(roles: NodeComponents) -> Proof | None:
     return OtherBalancersCanServe(roles.node.name, is_after_handover=True) if roles.failover else None
 
 
-def _make_restore_steps(snapshot: Snapshot, roles: NodeComponents, *, must_work: bool) -> tuple[Step, ...]:
-    """Restore the previous state in each backend; if all were ready, the proof is every health check."""
-    name = roles.node.name
-    server = roles.app_server
-    if roles.failover:
-        restore = addresses.plan_pool_restore(snapshot, name)
-        if roles.failover.is_running:
-            return addresses.make_rejoin_steps(snapshot, roles.failover, restore)
-        return addresses.make_pool_restore_steps(restore)
-    if not server or server.admin_states == {Admin.MAINT} or server.is_always_ready:
-        return ()
-    description = Abridged(f"restore the state of {name} in every pool", f"restore the state of {name}")
-    step = pool.make_state_restore_step(description, server.entries)
-    if must_work and server.admin_states == {Admin.READY}:
-        description = Abridged(f"make {name} ready in every pool", f"make {name} ready")
-        step = replace(step, description=description, proof=pool.make_serving_proof(server))
-    return (replace(step, timeout_s=pool.get_return_timeout_s(server), stable_for_s=MIN_STABLE_TIME_S),)
+def _make_rejoin_steps(snapshot: Snapshot, name: str, failover: FailoverStatus) -> tuple[Step, ...]:
+    """A restarted load balancer gets the states of its servers again, and then its addresses."""
+    restore = addresses.plan_pool_restore(snapshot, name)
+    if failover.is_running:
+        return addresses.make_rejoin_steps(snapshot, failover, restore)
+    return addresses.make_pool_restore_steps(restore)

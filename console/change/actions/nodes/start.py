@@ -11,10 +11,9 @@ from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.service import can_redirect_traffic
 from console.change.actions.nodes.start_checks import NodeToStart, check_start, find_node_to_start
-from console.change.actions.pools import persist, ready
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
-from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.pool_change import Ready, draft_pool_change
 from console.change.actions.pools.slots import make_slot_step
 from console.change.operations.balancers.proofs import BalancerUp
 from console.change.operations.members.keep_away import MEANWHILE_PARAMETER
@@ -26,6 +25,7 @@ from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.values.action import Action, ParameterValue, ReverseAction, make_deadline_parameters
 from console.change.values.operation import Wait
 from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step, merge_checks
+from console.change.values.pool_change import PoolChange, join_changes
 from console.change.values.proof import Proof
 from console.cluster.fault_tolerance.site_numbers import measure_redundancy
 from console.cluster.prediction import simulate_node_started, simulate_server_ready
@@ -88,25 +88,25 @@ def _predict_pools(snapshot: Snapshot, plan: Plan, target: str) -> Snapshot:
 
 def _return_server(snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     roles = replace(find_node_to_start(snapshot, name), has_planned_stop=True)
-    return_steps = _make_return_steps(snapshot, roles)
-    if not roles.app_server or not return_steps:
+    change = _draft_return(snapshot, roles, parameters)
+    if not roles.app_server or not change.steps:
         return plan
     server = roles.server_to_enable
     checks = list(check_backends(snapshot, server)) if server else []
     if not any(earlier.op.started_service for earlier in plan.steps):
         checks.append(check_health(snapshot, roles.app_server))
-    steps = (*plan.steps, _make_health_step(ServerHealthy(name), float(parameters["deadline"])), *return_steps)
-    with_peer = replace(plan, steps=steps, checks=tuple(merge_checks(plan.checks, checks)))
-    if server:
-        with_peer = persist.persist_return(with_peer, snapshot, server, parameters)
+    steps = (*plan.steps, _make_health_step(ServerHealthy(name), float(parameters["deadline"])), *change.all_steps)
+    merged = merge_checks(plan.checks, (*checks, *change.checks))
+    with_peer = replace(plan, steps=steps, checks=tuple(merged), risks=(*plan.risks, *change.risks))
     return _choose_plan(plan, with_peer, name)
 
 
-def _make_return_steps(snapshot: Snapshot, roles: NodeToStart) -> list[Step]:
-    """The steps that put a server back into the entries that it has, and into the slots that it has lost."""
-    ready_step = roles.server_to_enable and ready.make_set_ready_step(roles.server_to_enable)
+def _draft_return(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, ParameterValue]) -> PoolChange:
+    """The change that puts a server back into the entries that it has, and into the slots that it has lost."""
+    server = roles.server_to_enable
+    change = draft_pool_change(snapshot, server, Ready(), parameters) if server else PoolChange()
     slot_step = None if roles.hold else make_slot_step(snapshot, roles.node.name)
-    return [step for step in (ready_step, slot_step) if step]
+    return join_changes(change, PoolChange(steps=(slot_step,))) if slot_step else change
 
 
 def _return_balancer(
@@ -135,27 +135,25 @@ def _choose_plan(plan: Plan, with_peer: Plan, name: str) -> Plan:
 
 def _plan_node(snapshot: Snapshot, roles: NodeToStart, parameters: Mapping[str, ParameterValue]) -> Plan:
     target = roles.node.name
-    return_steps = _make_return_steps(snapshot, roles)
+    change = _draft_return(snapshot, roles, parameters)
     start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
     has_stop = roles.has_planned_stop
-    if has_stop and roles.is_running and not return_steps:  # a reboot has started it
+    if has_stop and roles.is_running and not change.steps:  # a reboot has started it
         description = Caveat(f"check that {target} runs, and record the end of its stop", CaveatCode.UNPROVED_START)
         start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)
     if roles.connection_failure and (proof := _make_health_proof(roles)):
         start_steps = (_make_health_step(proof, float(parameters["deadline"])),)
     entries = roles.app_server.entries if roles.app_server else ()
     admin_states = ((str(to_backend_server(entry)), str(entry.admin)) for entry in entries)
-    plan = Plan(
+    return Plan(
         title=f"Start {target}",
-        checks=tuple(check_start(snapshot, roles)),
-        steps=(*start_steps, *return_steps),
+        checks=(*check_start(snapshot, roles), *change.checks),
+        risks=change.risks,
+        steps=(*start_steps, *change.all_steps),
         reassurance=_describe_gain(snapshot, roles),
         state_fingerprint=((f"{target} service", str(roles.node.service_state)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin_state=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
-    )
-    return (
-        persist.persist_return(plan, snapshot, roles.server_to_enable, parameters) if roles.server_to_enable else plan
     )
 
 
@@ -232,7 +230,8 @@ ACTION = Action(
     description="Start the service of a node, and wait until it works",
     tier="node",
     effect=Effect.START,
-    draft_plan=skip_down_balancers(plan_elections(make_plan, ends_stop=True)),
+    draft_plan=plan_elections(make_plan, ends_stop=True),
+    changes_pools=True,
     find_reversal=_find_reversal,
     check_resume=_check_resume,
     parameters=(*PARAMETERS, MEANWHILE_PARAMETER, PERSIST_PARAMETER),

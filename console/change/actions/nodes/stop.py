@@ -9,13 +9,12 @@ from console.change.actions.balancers.handover import make_address_release_steps
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
-from console.change.actions.pools import persist
-from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.operations.balancers.checks import check_handover
 from console.change.operations.nodes.node_state import is_down
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.values.action import Action, ParameterValue, ReverseAction
-from console.change.values.plan import Plan, PlannedHold
+from console.change.values.plan import Plan, PlannedHold, merge_checks
+from console.change.values.pool_change import join_changes
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.machines import find_shared_machine
@@ -35,7 +34,9 @@ def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     stopped = is_service_stopped(snapshot.nodes, roles.node)
     held = any(hold.target == target and not hold.stopped for hold in snapshot.holds)  # for another reason, which stays
     checks = () if stopped else check_stop(snapshot, roles, parameters)
-    steps = () if stopped else service.make_stop_steps(snapshot, roles, parameters)
+    withdrawals = {} if stopped else service.draft_withdrawals(snapshot, roles, parameters)
+    change = join_changes(*withdrawals.values())
+    steps = () if stopped else service.make_stop_steps(snapshot, roles, withdrawals)
     own = roles.failover
     if stopped and own and own.is_known and not own.is_stopped_and_disabled:  # a reboot would bring clients
         checks = check_handover(snapshot, own)
@@ -43,18 +44,15 @@ def plan_stop(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     notes = (*service.list_plan_notes(snapshot, roles), f"It stays out of service until `start {target}`.")
     notes += _describe_other_roles(snapshot, target)
     needs_hold = bool(steps) and not held
-    plan = Plan(
+    return Plan(
         title=f"Stop {target}",
-        checks=checks,
+        checks=tuple(merge_checks(checks, change.checks)),
         steps=steps,
-        risks=service.list_stop_risks(snapshot, roles),
+        risks=(*service.list_stop_risks(snapshot, roles), *change.risks),
         state_fingerprint=service.make_state_fingerprint(snapshot, roles),
         notes=notes,
         hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True) if needs_hold else None,
     )
-    for server in filter(None, (each.app_server for each in roles.with_peers if not stopped)):
-        plan = persist.persist_withdrawal(plan, snapshot, server, Admin.MAINT, parameters)
-    return plan
 
 
 def plan_restart(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -95,7 +93,8 @@ STOP_ACTION = Action(
     description="Take a node out of service and stop its service, for example to install a patch",
     tier="node",
     effect=Effect.STOP,
-    draft_plan=skip_down_balancers(plan_elections(plan_stop)),
+    draft_plan=plan_elections(plan_stop),
+    changes_pools=True,
     find_reversal=_find_reversal,
     check_resume=check_resume,
     parameters=(*STOP_PARAMETERS, PERSIST_PARAMETER),
@@ -106,7 +105,8 @@ RESTART_ACTION = Action(
     description="Take a node out of service, restart its service, and put it back",
     tier="node",
     effect=Effect.RESTART,
-    draft_plan=skip_down_balancers(plan_elections(plan_restart)),
+    draft_plan=plan_elections(plan_restart),
+    changes_pools=True,
     find_reversal=None,
     check_resume=check_resume,
     parameters=service.PARAMETERS,

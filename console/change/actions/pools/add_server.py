@@ -1,20 +1,18 @@
 """add-server: add a server to the backends of its peers, test it without traffic, then raise its weight."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from functools import partial
 from socket import AF_INET6, inet_ntop, inet_pton
 
 from msgspec.structs import replace
 
-from console.base.values.address import is_ip, join_address, split
+from console.base.values.address import split
 from console.base.values.duration import Duration
 from console.base.values.reason import Reason, ReasonCode
 from console.base.values.text import format_name_suggestion, join_names
-from console.change.actions.pools import persist, ramp, reloads
 from console.change.actions.pools import servers as pool
-from console.change.actions.pools.checks import check_balancers, check_health
-from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.addition import Added, find_host_name, list_backend_peers
+from console.change.actions.pools.checks import check_balancers, check_capabilities, check_health
 from console.change.actions.pools.model_server import (
     check_equal_settings,
     copy_settings,
@@ -23,19 +21,16 @@ from console.change.actions.pools.model_server import (
     list_lost_backup_risks,
 )
 from console.change.actions.pools.peers import list_peer_backends
-from console.change.actions.pools.unmanaged import require_managed_balancer
+from console.change.actions.pools.pool_change import draft_pool_change
 from console.change.actions.preparation import begin_with_preparation, make_preparation_steps
-from console.change.operations.balancers.reload_operations import EditAndReload
 from console.change.operations.nodes.preparation import restarts_new_node
 from console.change.operations.nodes.prepare_option import PREPARE_PARAMETER, select_resume_parameters
-from console.change.operations.pools.abilities import check_capabilities, check_drains_are_kept
-from console.change.operations.pools.configuration_operations import LineEdit
-from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec, to_backend_server
-from console.change.operations.pools.persist_option import PERSIST_PARAMETER, must_last
-from console.change.operations.pools.skipped_balancers import find_skipped_balancers
+from console.change.operations.pools.operations import AddServers, BackendServer, ServerSpec
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
+from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers, find_skipped_balancers
 from console.change.values.action import Action, Parameter, ParameterValue, ReverseAction
 from console.change.values.plan import Check, Plan, PlanError, PlannedHold
-from console.cluster.snapshot import Admin, AppServer, Backend, PoolMember, Snapshot, WrittenLine
+from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import NewServerQuestion
 from console.ports.protocols import AddsServers
@@ -72,84 +67,8 @@ PARAMETERS = (
 )
 
 
-def _format_server_line(
-    snapshot: Snapshot,
-    model: AppServer | None,
-    entries: tuple[ServerSpec, ...],
-    configured: WrittenLine | None,
-    location: BackendServer,
-) -> str | None:
-    """A new line in the format of the load balancer, or the one that it still has; None if unknown."""
-    [entry] = [entry for entry in entries if entry.location == location]
-    if configured and configured.is_disabled:
-        return configured.line if configured.is_disabled_by_hand else configured.ready
-    if configured:
-        return configured.format_with_weight(entry.weight)
-    backend = find_modelled_backend(snapshot, model, entry)
-    return _format_new_line(snapshot, backend, entry) if backend.line else None
-
-
-def _plan_reloads(
-    snapshot: Snapshot,
-    model: AppServer | None,
-    entries: tuple[ServerSpec, ...],
-    parameters: Mapping[str, ParameterValue],
-) -> tuple[EditAndReload, ...]:
-    """The disabled lines, for the load balancers that get the server by a reload."""
-    backends = {entry.location: find_modelled_backend(snapshot, model, entry) for entry in entries}
-    needs_reload = {location: bool(each.refuses_servers) or each.prefers_reload for location, each in backends.items()}
-    reloaded = reloads.choose_reloaded_balancers(snapshot, needs_reload, parameters)
-    edits = []
-    for entry in (each for each in ramp.set_first_weights(snapshot, entries) if each.location.balancer in reloaded):
-        backend = backends[entry.location]
-        line = backend.line_written(entry.location.server)
-        closed = _format_new_line(snapshot, replace(backend, line=backend.closed_line), entry)
-        edits.append(LineEdit(entry.location, line.line if line else None, closed))
-    return reloads.group_edits(edits)
-
-
-def _format_new_line(snapshot: Snapshot, backend: Backend, entry: ServerSpec) -> str:
-    """With its host name if the other servers have one there, so that a reload follows a change of its address."""
-    location = entry.location
-    host = _find_host_name(snapshot, location.server)
-    has_names = any(peer.host_name for peer in _list_peers(snapshot, location.balancer, location.backend))
-    address = join_address(host, split(entry.address)[1]) if host and has_names else entry.address
-    line = backend.line_of(location.server, address, entry.weight, host)
-    if not _is_backup(snapshot, entry):
-        return line
-    settings, mark, comment = line.rpartition(" # ") if backend.line == backend.closed_line else (line, "", "")
-    return f"{settings} {backend.backup_option}{mark}{comment}"
-
-
-def _is_backup(snapshot: Snapshot, entry: ServerSpec) -> bool:
-    backend = snapshot.find_backend(entry.location.balancer, entry.location.backend)
-    return backend is not None and entry.options.split()[-1:] == [backend.backup_option]
-
-
-def _find_host_name(snapshot: Snapshot, name: str) -> str:
-    """Empty if the cluster file has an IP address for it."""
-    node = snapshot.find_node(name)
-    host = split(node.address)[0] if node else ""
-    return "" if is_ip(host) else host
-
-
-def _list_peers(snapshot: Snapshot, balancer: str, backend: str) -> list[PoolMember]:
-    entries = (entry for server in snapshot.app_servers for entry in server.entries)
-    return [entry for entry in entries if (entry.balancer, entry.backend) == (balancer, backend)]
-
-
 def _get_ip_by_balancer(snapshot: Snapshot, name: str) -> dict[str, str]:
     return dict(snapshot.get_inspection(NewServerQuestion(name)).ip_by_balancer)
-
-
-def _list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[str]:
-    """The notes of the load balancers on added servers."""
-    by_note: dict[str, list[str]] = {}
-    for location in (entry.location for entry in entries):
-        config = snapshot.find_backend(location.balancer, location.backend)
-        for note in config.notes if config else ():
-            by_note.setdefault(note, []).append(f"{location.backend} on {location.balancer}")
-    yield from (f"{join_names(names)}: {note}" for note, names in by_note.items())
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -158,13 +77,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     like = str(parameters[LIKE_PARAMETER.name])
     model = find_model(snapshot, like) if like else None
     entries = _make_entries(snapshot, server, model, int(parameters["weight"]))
-    locations = [entry.location for entry in entries]
-    lasting = (*entries, *_list_temporary_entries(snapshot, server)) if entries else ()
-    written = [entry.location for entry in lasting] if must_last(snapshot, parameters) else locations
-    by_reload = _plan_reloads(snapshot, model, entries, parameters)
-    reloaded = {reload.balancer for reload in by_reload}
-    at_run_time = tuple(entry for entry in entries if entry.location.balancer not in reloaded)
-    hold_s = float(parameters["hold"])
+    change = draft_pool_change(snapshot, server, Added(entries, model), parameters)
     preparation = make_preparation_steps(snapshot, target, "app", parameters)
     plan = Plan(
         title=f"Add {target} to the backends",
@@ -175,53 +88,19 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(check_equal_settings(snapshot, model, entries) if model else ()),
             *(() if restarts_new_node(preparation) else (check_health(snapshot, server),)),
             *check_balancers(snapshot),
-            *check_drains_are_kept(snapshot, target, {location.balancer for location in locations}),
-            *_check_lines(snapshot, written),
-            *reloads.check_reloads(snapshot, by_reload),
+            *change.checks,
         ),
-        steps=ramp.make_ramp_up_steps(snapshot, target, entries, hold_s, like, by_reload) if entries else (),
+        steps=change.all_steps,
         state_fingerprint=(
             *pool.make_state_fingerprint(server),
             *((str(entry.location), "absent") for entry in entries),
             *((f"{balancer.name} process", str(balancer.process_id)) for balancer in snapshot.balancers),
         ),
-        notes=(*_list_backend_notes(snapshot, at_run_time), *ramp.list_plan_notes(snapshot, entries)),
+        notes=change.notes,
         hold=PlannedHold(admin_state=Admin.READY),
-        risks=(
-            *(list_lost_backup_risks(snapshot, model, entries) if model else ()),
-            *reloads.list_risks(snapshot, by_reload),
-        ),
+        risks=(*(list_lost_backup_risks(snapshot, model, entries) if model else ()), *change.risks),
     )
-    plan = begin_with_preparation(plan, target, preparation)
-    format_line = partial(_format_server_line, snapshot, model, lasting)
-    loaded = [edit for reload in by_reload for edit in reload.edits]
-    return persist.persist_lines(plan, snapshot, written, parameters, format_line, loaded=loaded)
-
-
-def _list_temporary_entries(snapshot: Snapshot, server: AppServer) -> Iterator[ServerSpec]:
-    """The entries that it already has, but that a reload would delete or disable. Their options mark only a backup."""
-    for entry in server.known_pool_entries:
-        backend = snapshot.find_backend(entry.balancer, entry.backend)
-        if backend is None or entry.is_slot:
-            continue
-        line = backend.line_written(entry.server)
-        if entry.dynamic or (line and line.is_disabled):
-            yield ServerSpec(
-                location=to_backend_server(entry),
-                address=entry.address,
-                weight=entry.weight,
-                options=backend.backup_option if entry.backup else "",
-                has_health_check=entry.checked,
-            )
-
-
-def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iterator[Check]:
-    """The next reload would take the server out again."""
-    if by_hand := persist.list_disabled_by_hand(snapshot, locations):
-        balancers = join_names(location.balancer for location in by_hand)
-        fix = "remove `disabled` from its lines there"
-        name = f"lines of {by_hand[0].server}"
-        yield Check(name=name, ok=False, actual=f"disabled by hand on {balancers}", expected="not disabled", fix=fix)
+    return begin_with_preparation(plan, target, preparation)
 
 
 def _check_existing_entries(server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
@@ -256,7 +135,8 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         return replace(server, entries=pools) if server.name == plan.target else server
 
     original = replace(snapshot, app_servers=tuple(map(remove_added, snapshot.app_servers)))
-    fresh = ACTION.make_plan(original, plan.target, ACTION.parse_parameters(select_resume_parameters(plan)))
+    reachable = drop_pools_of_skipped_balancers(original)
+    fresh = ACTION.make_plan(reachable, plan.target, ACTION.parse_parameters(select_resume_parameters(plan)))
     capabilities = check_capabilities(snapshot, fresh, ACTION.capabilities)
     return (*fresh.checks, *capabilities, *_check_lost_entries(snapshot, plan.target, joined))
 
@@ -312,7 +192,7 @@ def _make_entries(
             has_health_check=config is None or config.checks,
         )
         modelled = find_modelled_backend(snapshot, model, entry)
-        entry = replace(entry, options=modelled.options_of(server.name, _find_host_name(snapshot, server.name)))
+        entry = replace(entry, options=modelled.options_of(server.name, find_host_name(snapshot, server.name)))
         if model:
             entry = copy_settings(snapshot, model, server, entry)
         entries.append(replace(entry, weight=weight or entry.weight))
@@ -323,7 +203,7 @@ def _resolve_address(snapshot: Snapshot, server: AppServer, balancer: str, backe
     """Its host and port; without a port, the port of the other servers in that backend."""
     host, port = split(server.address)
     host = _get_ip_by_balancer(snapshot, server.name).get(balancer) or host
-    for peer in _list_peers(snapshot, balancer, backend):
+    for peer in list_backend_peers(snapshot, balancer, backend):
         port = port or split(peer.address)[1]
     if ":" in host:
         with suppress(OSError):  # the spelling that load balancers report, so that the entry is recognized
@@ -369,7 +249,6 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     return None if server and server.entries else ReverseAction(action="remove-server", target=plan.target)
 
 
-UNMANAGED_FIX = "ask the owner of the load balancer to add {}, then list it in the cluster file without `spare`"
 ACTION = Action(
     name="add-server",
     description="Add a spare server to the backends of its peers, and raise its weight while no request fails",
@@ -377,7 +256,9 @@ ACTION = Action(
     effect=Effect.ADD,
     new_node_role="app",
     question_types=(NewServerQuestion,),
-    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), UNMANAGED_FIX),
+    draft_plan=make_plan,
+    changes_pools=True,
+    unmanaged_fix="ask the owner of the load balancer to add {}, then list it in the cluster file without `spare`",
     find_reversal=_find_reversal,
     capabilities=(AddsServers,),
     parameters=PARAMETERS,

@@ -1,6 +1,7 @@
 """The checks before the pools of the load balancers are changed."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator
+from itertools import product
 
 from msgspec.structs import replace
 
@@ -18,12 +19,15 @@ from console.change.operations.pools.fixes import (
     suggest_more_capacity,
     suggest_repair,
 )
-from console.change.operations.pools.skipped_balancers import find_down_balancers
-from console.change.operations.pools.unreachable_balancers import (
+from console.change.operations.pools.skipped_balancers import (
+    find_down_balancers,
     find_unreachable_balancers,
+    list_backend_servers,
+)
+from console.change.operations.pools.unreachable_balancers import (
     warn_of_unreachable_balancer,
 )
-from console.change.values.plan import Check
+from console.change.values.plan import Check, Plan
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.serving import (
     BackendKey,
@@ -36,6 +40,8 @@ from console.cluster.routing.serving import (
 )
 from console.cluster.site_model.failed_nodes import may_have_clients
 from console.cluster.snapshot import Admin, AppServer, Balancer, Fault, Snapshot
+from console.ports.capabilities import find_unsupported_reason
+from console.ports.protocols.declaration import CAPABILITIES
 
 NO_BALANCER_FIX = "repair a load balancer first, or the connection to it"
 IMPAIRMENT_WORDS = {Fault.ERRORS: "fails requests", Fault.STALLED: "keeps requests waiting", None: "is saturated"}
@@ -98,7 +104,7 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
                 ok=balancer.writable is True,
                 actual=access,
                 expected="yes",
-                fix=describe_access_fix(name),
+                fix="" if balancer.writable else describe_access_fix(name),
             ).mark_if_unanswered(reason)
 
 
@@ -148,13 +154,17 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
         value = f"none in {join_names(names)}, which {inflect(len(names), 'stops', 'stop')} serving"
     lacking = (pools[key] for key, serving in others.items() if not any(is_fresh(s.age_s) for s in serving))
     candidates = [(other, entry) for pool in lacking for other, entry in pool if other is not server]
+    is_enough = not unread and (fewest is None or fewest >= 1)
+    fix = ""
+    if not is_enough:
+        fix = NO_BALANCER_FIX if unread else suggest_more_capacity(snapshot, candidates)
     return Check(
         name=f"other servers in service in every backend of {server.name}",
-        ok=not unread and (fewest is None or fewest >= 1),
+        ok=is_enough,
         is_warning_only=fewest == 0 and is_possible,
         actual="unknown" if unread else value,
         expected="at least 1",
-        fix=NO_BALANCER_FIX if unread else suggest_more_capacity(snapshot, candidates),
+        fix=fix,
     )
 
 
@@ -183,3 +193,37 @@ def _describe_backups(snapshot: Snapshot, server: AppServer, pools: dict[Backend
     if not standbys or not all(standbys):
         return ""
     return f"only backup {inflect(len(names), 'server', 'servers')} {join_names(names)}"
+
+
+def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]) -> Iterator[Check]:
+    """A failed check for each capability that a backend of the plan lacks; without steps, a backend of its target."""
+    if snapshot.unmanaged_balancer:  # the action has refused what it cannot do, with its own way on
+        return
+    server = snapshot.find_app_server(plan.target)
+    entries = list(list_backend_servers(plan.steps)) or (server.known_pool_entries if server else [])
+    reloaded = {name for step in plan.steps for name in step.op.reloaded_balancers}
+    backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries if entry.balancer not in reloaded)
+    for protocol, (balancer, backend) in product(protocols, backends):
+        pool = snapshot.find_backend(balancer, backend)
+        if reason := find_unsupported_reason(pool, protocol):
+            name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
+            fix = f"make this change in the configuration of {balancer}, and reload it"
+            if pool and pool.closed_line:
+                fix += ", or let plans write that file; `watchkeeper config test` shows what they lack"
+            yield Check(name=name, ok=False, actual=reason, expected="yes", fix=fix)
+
+
+def check_drains_are_kept(snapshot: Snapshot, name: str, balancers: Collection[str]) -> Iterator[Check]:
+    """A failed check if the addition or deletion of this server on these load balancers would end another drain."""
+    for other in (server for server in snapshot.app_servers if server.name != name):
+        drained = (e for e in other.known_pool_entries if e.admin is Admin.DRAIN and e.balancer in balancers)
+        if lost := [
+            e for e in drained if (pool := snapshot.find_backend(e.balancer, e.backend)) and pool.forgets_drain
+        ]:
+            yield Check(
+                name=f"drain of {other.name}",
+                ok=False,
+                actual=f"this change reloads {join_names(entry.balancer for entry in lost)}, which ends it",
+                expected="kept",
+                fix=f"run `maint {other.name}` or `ready {other.name}` first",
+            )

@@ -2,23 +2,17 @@
 
 from collections.abc import Mapping
 
-from msgspec.structs import replace
-
 from console.base.values.duration import Duration, format_duration
 from console.change.actions.pools import persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_capacity
-from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
-from console.change.operations.pools.abilities import can_drain
-from console.change.operations.pools.persist_option import PERSIST_PARAMETER, must_last
-from console.change.operations.pools.session_wait import CHOICES_ON_TIMEOUT, DEFAULT_DEADLINE_S, make_session_wait_step
-from console.change.operations.pools.traffic_notes import list_drain_notes
+from console.change.actions.pools.pool_change import Withdrawn, draft_pool_change
+from console.change.operations.pools.configuration_operations import must_last
+from console.change.operations.pools.persist_option import PERSIST_PARAMETER
+from console.change.operations.pools.session_wait import CHOICES_ON_TIMEOUT, DEFAULT_DEADLINE_S
 from console.change.values.action import Action, Parameter, ParameterValue, make_deadline_parameters
 from console.change.values.plan import Plan, PlanError, PlannedHold
-from console.cluster.findings.pools import join_backend_names
-from console.cluster.remaining_traffic import may_have_sessions
-from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
@@ -61,16 +55,14 @@ STICKY_PARAMETER = Parameter(
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """The server has no clients afterwards, also after a reload."""
     server = pool.find_server(snapshot, target)
-    if any(_needs_maint(snapshot, entry, parameters) for entry in server.entries):
-        plan = make_maint_plan(snapshot, target, parameters, f"Drain {target}")
-        return persist.persist_withdrawal(plan, snapshot, server, Admin.MAINT, parameters)
-    plan = _make_drain_plan(snapshot, server, parameters)
-    return persist.persist_withdrawal(plan, snapshot, server, Admin.DRAIN, parameters)
+    needs_maint = any(_needs_maint(snapshot, entry, parameters) for entry in server.entries)
+    admin = Admin.MAINT if needs_maint else Admin.DRAIN
+    return make_withdrawal_plan(snapshot, server, admin, parameters, f"Drain {target}")
 
 
 def _needs_maint(snapshot: Snapshot, entry: PoolMember, parameters: Mapping[str, ParameterValue]) -> bool:
     """Whether the state drain does not exist there, would leave clients on the server, or would not last."""
-    if not can_drain(snapshot, entry):
+    if not pool.can_drain(snapshot, entry):
         return True
     if parameters[STICKY_PARAMETER.name] == KEEP:
         return False
@@ -79,42 +71,19 @@ def _needs_maint(snapshot: Snapshot, entry: PoolMember, parameters: Mapping[str,
     return keeps_clients or is_volatile
 
 
-def make_maint_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue], title: str) -> Plan:
-    """The steps of a drain, then maintenance on all load balancers or on none."""
-    server = pool.find_server(snapshot, target)
+def make_withdrawal_plan(
+    snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Mapping[str, ParameterValue], title: str
+) -> Plan:
+    """The server gets this state on all load balancers or on none, and a hold."""
+    change = draft_pool_change(snapshot, server, Withdrawn(admin), parameters)
     return Plan(
         title=title,
-        checks=(*check_backends(snapshot, server), check_capacity(snapshot, server, Admin.MAINT)),
-        steps=pool.make_maint_steps(snapshot, server, float(parameters["deadline"])),
+        checks=(*check_backends(snapshot, server), check_capacity(snapshot, server, admin), *change.checks),
+        steps=change.all_steps,
+        risks=change.risks,
         state_fingerprint=pool.make_state_fingerprint(server),
-        notes=(*list_drain_notes(snapshot, server), *list_until_notes(parameters)),
-        hold=PlannedHold(admin_state=Admin.MAINT, duration_s=parse_until_s(parameters)),
-    )
-
-
-def _make_drain_plan(snapshot: Snapshot, server: AppServer, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Drain on all load balancers or on none, then wait until no session is left."""
-    target = server.name
-    in_maint = [entry for entry in server.entries if entry.admin is Admin.MAINT]
-    kept = in_maint if server.health is Health.DOWN and any(entry.sticky for entry in in_maint) else []
-    kept_note = (
-        f"{target} is down and stays in maintenance in {join_backend_names(kept)}, or sticky clients would return."
-    )
-    drained = replace(server, entries=tuple(entry for entry in server.entries if entry not in kept))
-    drain_step = pool.make_drain_step(snapshot, server, drained.entries)
-    wait_step = make_session_wait_step(snapshot, server, server.entries, float(parameters["deadline"]))
-    has_work = drain_step or server.has_flag or may_have_sessions(server)
-    return Plan(
-        title=f"Drain {target}",
-        checks=(*check_backends(snapshot, server), check_capacity(snapshot, server)),
-        steps=tuple(step for step in (drain_step, wait_step) if step) if has_work else (),
-        state_fingerprint=pool.make_state_fingerprint(server),
-        notes=(
-            *([kept_note] if kept else ()),
-            *list_drain_notes(snapshot, drained, then_maint=False),
-            *list_until_notes(parameters),
-        ),
-        hold=PlannedHold(admin_state=Admin.DRAIN, duration_s=parse_until_s(parameters)),
+        notes=(*change.notes, *list_until_notes(parameters)),
+        hold=PlannedHold(admin_state=admin, duration_s=parse_until_s(parameters)),
     )
 
 
@@ -144,7 +113,9 @@ ACTION = Action(
     description="Stop new traffic to a server and wait for its sessions to end",
     tier="app",
     effect=Effect.DRAIN,
-    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
+    draft_plan=make_plan,
+    changes_pools=True,
+    unmanaged_fix=pool.FLAG_FIX,
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(*PARAMETERS, STICKY_PARAMETER, PERSIST_PARAMETER),

@@ -2,10 +2,8 @@
 
 from collections.abc import Mapping
 
-from console.change.actions.pools import drain, persist
+from console.change.actions.pools import drain
 from console.change.actions.pools import servers as pool
-from console.change.actions.pools.down_balancers import skip_down_balancers
-from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
 from console.change.operations.pools.persist_option import PERSIST_PARAMETER
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import Plan
@@ -15,8 +13,8 @@ from console.ports.protocols import SetsAdmin
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    plan = drain.make_maint_plan(snapshot, target, parameters, f"Put {target} into maintenance")
-    return persist.persist_withdrawal(plan, snapshot, pool.find_server(snapshot, target), Admin.MAINT, parameters)
+    server = pool.find_server(snapshot, target)
+    return drain.make_withdrawal_plan(snapshot, server, Admin.MAINT, parameters, f"Put {target} into maintenance")
 
 
 ACTION = Action(
@@ -24,7 +22,9 @@ ACTION = Action(
     description="Drain a server, then put it into maintenance in every backend",
     tier="app",
     effect=Effect.MAINT,
-    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
+    draft_plan=make_plan,
+    changes_pools=True,
+    unmanaged_fix=pool.FLAG_FIX,
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(*drain.PARAMETERS, PERSIST_PARAMETER),

@@ -24,14 +24,15 @@ from msgspec.structs import replace
 from console.base.values.immutable import Immutable
 from console.base.values.reason import PASSING_CAUSES, ReasonCode, classify
 from console.base.values.text import join_names
-from console.change.operations.pools.configuration_operations import LineEdit, WriteConfigLines
+from console.change.operations.pools.configuration_operations import LineEdit, WriteConfigLines, must_last
 from console.change.operations.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
 from console.change.operations.pools.operations import BackendServer, to_backend_server
-from console.change.operations.pools.persist_option import FORCE, LASTING_CHECK_NAME, PERSIST_PARAMETER, must_last
+from console.change.operations.pools.persist_option import FORCE, LASTING_CHECK_NAME, PERSIST_PARAMETER
 from console.change.operations.pools.skipped_balancers import find_skipped_balancers
 from console.change.values.action import ParameterValue
-from console.change.values.plan import Check, Plan, Step, merge_checks
-from console.cluster.fault_tolerance.impact import RiskKind
+from console.change.values.plan import Check, Step, merge_checks
+from console.change.values.pool_change import PoolChange, join_changes
+from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.snapshot import Admin, AppServer, Backend, PoolMember, Snapshot, WrittenLine
 
 WRITE_TIMEOUT_S = 30.0
@@ -75,10 +76,10 @@ def keeps_state(snapshot: Snapshot, entry: PoolMember, admin: Admin) -> bool:
     return admin is Admin.READY
 
 
-def persist_withdrawal(plan: Plan, snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Parameters) -> Plan:
-    """The plan after which a reload leaves the server out of service. Its line is written before its service stops."""
+def persist_withdrawal(snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Parameters) -> PoolChange:
+    """Return the change after which a reload leaves the server out of service."""
     if not must_last(snapshot, parameters):
-        return plan
+        return PoolChange()
     volatile = [to_backend_server(entry) for entry in server.entries if not keeps_state(snapshot, entry, admin)]
     volatile += list_deleted_entries(snapshot, server)
     edits, obstacles = _plan_edits(snapshot, volatile, lambda line, _: line.maint if line else None)
@@ -91,17 +92,16 @@ def persist_withdrawal(plan: Plan, snapshot: Snapshot, server: AppServer, admin:
         elif not explain_unwritable(backend, location.server) and not backend.line_written(location.server):
             problem = f"its configuration has no line for {location.server}"
             obstacles.append(Obstacle(location.balancer, problem, "add that line"))
+    steps = []
     if edits:
         step = make_write_step(f"disable {_name_server(snapshot, edits)} in the configuration", edits)
         harm = f"A reload can put {server.name} back into service: correct that, and run `maint {server.name}`"
-        position = next((index for index, each in enumerate(plan.steps) if each.op.stopped_service), len(plan.steps))
-        steps = (*plan.steps[:position], replace(step, failure_warning=harm), *plan.steps[position:])
-        plan = replace(plan, steps=steps)
-    return _report_obstacles(plan, obstacles, f"puts {server.name} back into service")
+        steps.append(replace(step, failure_warning=harm))
+    return replace(_report_obstacles(obstacles, f"puts {server.name} back into service"), line_steps=tuple(steps))
 
 
-def persist_return(plan: Plan, snapshot: Snapshot, server: AppServer, parameters: Parameters) -> Plan:
-    """The plan after which a reload leaves the server in service."""
+def persist_return(snapshot: Snapshot, server: AppServer, parameters: Parameters) -> PoolChange:
+    """Return the change after which a reload leaves the server in service."""
     name = server.name
     hold = snapshot.find_hold(name)
     is_forced = parameters.get(PERSIST_PARAMETER.name) == FORCE
@@ -117,35 +117,34 @@ def persist_return(plan: Plan, snapshot: Snapshot, server: AppServer, parameters
             obstacles.append(Obstacle(entry.balancer, f"its configuration disables {name}", fix))
         elif obstacle := _find_return_obstacle(snapshot, entry):
             obstacles.append(obstacle)
+    steps = []
     if edits:
         step = make_write_step(f"enable {_name_server(snapshot, edits)} in the configuration", edits)
         # A line that cannot be written, perhaps only on the standby, must not keep the server from its clients.
         harm = f"A reload can take {name} out of service again: correct that, and run `ready {name}`"
-        step = replace(step, op=WriteConfigLines(tuple(edits), best_effort=True), failure_warning=harm)
-        plan = replace(plan, steps=(*plan.steps, step))
+        steps.append(replace(step, op=WriteConfigLines(tuple(edits), best_effort=True), failure_warning=harm))
+    risks = []
     if by_hand:
         balancers = join_names(entry.balancer for entry in by_hand)
-        plan = plan.add_risk(RiskKind.SIDE_EFFECT, f"{name} was disabled by hand on {balancers}")
-    if not must_last(snapshot, parameters):
-        return plan
-    return _report_obstacles(plan, obstacles, f"can take {name} out again")
+        risks.append(Risk(RiskKind.SIDE_EFFECT, f"{name} was disabled by hand on {balancers}"))
+    reported = _report_obstacles(obstacles if must_last(snapshot, parameters) else (), f"can take {name} out again")
+    return join_changes(PoolChange(line_steps=tuple(steps), risks=tuple(risks)), reported)
 
 
 def persist_lines(
-    plan: Plan,
     snapshot: Snapshot,
     locations: Iterable[BackendServer],
     parameters: Parameters,
     edit: ServerLineEditor,
     weights: Mapping[BackendServer, int] | None = None,
     loaded: Sequence[LineEdit] = (),
-) -> Plan:
-    """The plan after which a reload keeps a weight, an added server or a removal. No state file has these.
+) -> PoolChange:
+    """Return the change after which a reload keeps a weight, an added server or a removal. No state file has these.
 
     `loaded` are the edits that an earlier step has made for a reload.
     """
     if not must_last(snapshot, parameters):
-        return plan
+        return PoolChange()
     edits, obstacles = _plan_edits(snapshot, locations, edit)
     for location, weight in (weights or {}).items():
         override = _find_backend(snapshot, location).find_override(location.server)
@@ -158,10 +157,8 @@ def persist_lines(
     written = {each.location: each.after for each in loaded}
     edits = [replace(each, before=written.get(each.location, each.before)) for each in edits]
     edits = [each for each in edits if each.before != each.after]
-    if edits:
-        step = make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits)
-        plan = replace(plan, steps=(*plan.steps, step))
-    return _report_obstacles(plan, obstacles, "reverts this change")
+    steps = (make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits),) if edits else ()
+    return replace(_report_obstacles(obstacles, "reverts this change"), line_steps=steps)
 
 
 def list_deleted_entries(snapshot: Snapshot, server: AppServer) -> list[BackendServer]:
@@ -252,13 +249,14 @@ def _find_override(backend: Backend, balancer: str, server: str, admin: Admin) -
     return Obstacle(balancer, problem, SAVE_FIX)
 
 
-def _report_obstacles(plan: Plan, obstacles: Sequence[Obstacle], effect: str) -> Plan:
-    """The plan with a warning that its change does not last (rule 4).
+def _report_obstacles(obstacles: Sequence[Obstacle], effect: str) -> PoolChange:
+    """Return the warning that a change does not last (rule 4).
 
     `effect` completes "the next reload …". The plan waits for a configuration that is still being read.
     """
     unread = [obstacle for obstacle in obstacles if _is_unread(obstacle.reason)]
     checks = [Check.from_failed_read(f"configuration file of {each.balancer}", each.reason) for each in unread]
+    risks = []
     if known := [obstacle for obstacle in obstacles if obstacle not in unread]:
         balancers = join_names(obstacle.balancer for obstacle in known)
         first = known[0]
@@ -267,8 +265,8 @@ def _report_obstacles(plan: Plan, obstacles: Sequence[Obstacle], effect: str) ->
         checks.append(
             Check(name=LASTING_CHECK_NAME, ok=False, actual=actual, expected="yes", fix=fix, is_warning_only=True)
         )
-        plan = plan.add_risk(RiskKind.WEAKNESS, f"the next reload of {balancers} {effect}")
-    return replace(plan, checks=tuple(merge_checks(plan.checks, checks)))
+        risks.append(Risk(RiskKind.WEAKNESS, f"the next reload of {balancers} {effect}"))
+    return PoolChange(checks=tuple(merge_checks((), checks)), risks=tuple(risks))
 
 
 def _is_unread(reason: str) -> bool:

@@ -4,13 +4,12 @@ from msgspec.structs import replace
 
 from console.base.values.text import join_names
 from console.change.actions.pools.reloads import RELOAD_TIMEOUT_S, describe_reloads, invert
-from console.change.actions.pools.servers import make_admin_state_step
+from console.change.actions.pools.servers import can_drain, make_admin_state_step
 from console.change.operations.balancers.reload_operations import (
     AddServersByReload,
     DeleteServersByReload,
     EditAndReload,
 )
-from console.change.operations.pools.abilities import can_drain
 from console.change.operations.pools.join_proofs import (
     PassesHealthChecks,
     ServerDeleted,

@@ -2,20 +2,16 @@
 
 from collections.abc import Iterator, Mapping
 
-from msgspec.structs import replace
-
 from console.base.values.text import join_names
-from console.change.actions.pools import persist
 from console.change.actions.pools import servers as pool
 from console.change.actions.pools.checks import check_backends, check_health
-from console.change.actions.pools.down_balancers import skip_down_balancers
+from console.change.actions.pools.pool_change import Ready, draft_pool_change
 from console.change.actions.pools.slots import make_slot_step
-from console.change.actions.pools.unmanaged import FLAG_FIX, require_managed_balancer
 from console.change.operations.pools.persist_option import PERSIST_RETURN_PARAMETER
 from console.change.operations.pools.proofs import HasAdminState
 from console.change.operations.pools.traffic_notes import list_return_notes
 from console.change.values.action import Action, ParameterValue
-from console.change.values.plan import Check, Plan, PlannedHold, Step, make_wait_step
+from console.change.values.plan import Check, Plan, PlannedHold, make_wait_step
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.findings.pools import describe_state_file_conflicts, explain_disabled_entries, join_backend_names
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
@@ -26,36 +22,28 @@ from console.ports.protocols import SetsAdmin
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Ready on all load balancers or on none; the proof is every health check."""
     server = pool.find_server(snapshot, target)
-    step = make_set_ready_step(server)
+    change = draft_pool_change(snapshot, server, Ready(), parameters)
+    steps = change.steps
     hold = snapshot.find_hold(target)
     is_back = target in snapshot.pool_changes.removed or any(entry.lost for entry in server.entries)
-    if step is None and (hold or is_back):  # a reload has made it ready
+    if not steps and (hold or is_back):  # a reload has made it ready
         result = "end its hold" if hold else "record that it stays in service"
         proof = HasAdminState(pool.list_states(server.entries, Admin.READY))
-        step = make_wait_step(f"check that {target} is ready, and {result}", proof, 15.0)
-    plan = Plan(
+        steps = (make_wait_step(f"check that {target} is ready, and {result}", proof, 15.0),)
+    return Plan(
         title=f"Make {target} ready",
         checks=(
             *check_backends(snapshot, server),
             check_health(snapshot, server),
-            *(() if step else _check_not_disabled(server)),
+            *(() if steps else _check_not_disabled(server)),
+            *change.checks,
         ),
-        steps=tuple(filter(None, (step, make_slot_step(snapshot, target)))),
+        steps=tuple(filter(None, (*steps, make_slot_step(snapshot, target), *change.line_steps))),
         state_fingerprint=pool.make_state_fingerprint(server),
-        risks=tuple(_list_risks(snapshot, server)),
+        risks=(*_list_risks(snapshot, server), *change.risks),
         notes=(*_list_notes(snapshot, server), *list_return_notes(snapshot, server)),
         hold=PlannedHold(admin_state=Admin.READY),
     )
-    return persist.persist_return(plan, snapshot, server, parameters)
-
-
-def make_set_ready_step(server: AppServer) -> Step | None:
-    """The step that makes it ready, proved by every health check; None if it is ready everywhere."""
-    step = pool.plan_admin_state_change(
-        server.entries, Admin.READY, f"make {server.name} ready {pool.describe_means(server)}"
-    )
-    timeout_s = pool.get_return_timeout_s(server)
-    return step and replace(step, proof=pool.make_serving_proof(server), timeout_s=timeout_s, stable_for_s=1.0)
 
 
 def _list_risks(snapshot: Snapshot, server: AppServer) -> Iterator[Risk]:
@@ -114,7 +102,9 @@ ACTION = Action(
     description="Check the health of a server, then put it back into service in every backend",
     tier="app",
     effect=Effect.READY,
-    draft_plan=require_managed_balancer(skip_down_balancers(make_plan), FLAG_FIX, accepts_flags=True),
+    draft_plan=make_plan,
+    changes_pools=True,
+    unmanaged_fix=pool.FLAG_FIX,
     find_reversal=pool.find_admin_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(PERSIST_RETURN_PARAMETER,),

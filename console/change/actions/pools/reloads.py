@@ -20,9 +20,8 @@ from console.change.operations.balancers.reload_checks import (
     list_reload_risks,
 )
 from console.change.operations.balancers.reload_operations import EditAndReload
-from console.change.operations.pools.configuration_operations import LineEdit
+from console.change.operations.pools.configuration_operations import LineEdit, must_last
 from console.change.operations.pools.operations import BackendServer
-from console.change.operations.pools.persist_option import must_last
 from console.change.values.plan import Check
 from console.cluster.fault_tolerance.impact import Risk
 from console.cluster.snapshot import Admin, Snapshot

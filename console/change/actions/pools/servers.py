@@ -8,7 +8,6 @@ from msgspec.structs import replace
 from console.base.values.abridged import Abridged
 from console.base.values.text import join_names
 from console.change.operations.nodes.proofs import ServerHealthy
-from console.change.operations.pools.abilities import can_drain
 from console.change.operations.pools.flag_return import GetsRequestsAgain
 from console.change.operations.pools.operations import (
     AgentStates,
@@ -18,6 +17,7 @@ from console.change.operations.pools.operations import (
 )
 from console.change.operations.pools.proofs import HasAdminState, ServesTraffic
 from console.change.operations.pools.session_wait import (
+    END_SESSIONS,
     make_session_wait_step,
 )
 from console.change.values.action import ReverseAction
@@ -27,6 +27,7 @@ from console.cluster.remaining_traffic import may_have_sessions
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 
 RETURN_TIMEOUT_S = 30.0
+FLAG_FIX = "set up flags, as `watchkeeper help use-any-load-balancer` shows, or ask the owner of the load balancer"
 AdminStates = tuple[tuple[BackendServer, Admin], ...]
 
 
@@ -74,18 +75,27 @@ def find_median_weight(snapshot: Snapshot, balancer: str, backend: str, excluded
     return median_low(weights) if weights else 1
 
 
+def can_drain(snapshot: Snapshot, entry: PoolMember | BackendServer) -> bool:
+    """Whether a server can be drained there; assumed until the backend has been read."""
+    backend = snapshot.find_backend(entry.balancer, entry.backend)
+    return backend is None or not backend.refuses_drain
+
+
 def make_maint_steps(
-    snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops: bool = False
+    snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops: bool = False, stops_anyway: bool = False
 ) -> tuple[Step, ...]:
     """Drain where possible, wait for sessions, then maintenance, and wait for the sessions that a drain cannot end.
 
-    A server that is already in maintenance needs only the last wait, if it has sessions or `stops` next.
+    A server that is already in maintenance needs only the last wait, if it has sessions or `stops` next. A flag
+    cannot end sessions, so its wait may end at the deadline only if the server `stops_anyway`.
     """
     short = f"put {server.name} into maintenance"
     description = Abridged(f"{short} {describe_means(server)}", short)
     maint_step = plan_admin_state_change(server.entries, Admin.MAINT, description)
     last_wait = make_session_wait_step(snapshot, server, server.entries, deadline_s, last=True, stops=stops)
     if server.has_flag:  # for the load balancer, a drain is the same; a flag that is already set proves nothing
+        if last_wait and stops_anyway:
+            last_wait = replace(last_wait, timeout_choices=(*last_wait.timeout_choices, END_SESSIONS))
         return tuple(step for step in (maint_step, last_wait) if step)
     if maint_step is None:
         return (last_wait,) if last_wait and (stops or may_have_sessions(server)) else ()

@@ -19,17 +19,9 @@ from console.change.operations.pools.operations import BackendServer, SetAdminSt
 from console.change.operations.pools.proofs import ServesTraffic
 from console.change.values.plan import Step, make_wait_step
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, Snapshot
-from console.cluster.snapshot.services import list_service_nodes
 
 DNS_TIMEOUT_S = 90.0
 """For the registration of the server, and for the caches of the name servers."""
-
-
-def list_dns_backends(snapshot: Snapshot, target: str) -> tuple[str, ...]:
-    """The value of `Hold.dns_backends` for this node."""
-    servers = filter(None, map(snapshot.find_app_server, list_service_nodes(snapshot.nodes, target)))
-    slots = ((server.name, entry.backend) for server in servers for entry in server.entries if entry.is_slot)
-    return tuple(sorted({backend if name == target else f"{name}/{backend}" for name, backend in slots}))
 
 
 def make_slot_step(snapshot: Snapshot, name: str) -> Step | None:

@@ -10,7 +10,6 @@ from console.base.values.text import join_names
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
-from console.change.actions.pools.down_balancers import skip_down_balancers
 from console.change.actions.sizes.cache import (
     CacheChange,
     find_cache_bytes,
@@ -341,7 +340,8 @@ ACTION = Action(
     tier="node",
     effect=Effect.RESIZE,
     keeps_target_in_service=_is_live,
-    draft_plan=skip_down_balancers(plan_elections(make_plan)),
+    draft_plan=plan_elections(make_plan),
+    changes_pools=True,
     find_reversal=_find_reversal,
     check_resume=_check_resume,
     question_types=(CacheQuestion, DiskQuestion),

@@ -1,4 +1,6 @@
-"""Changes of the load balancers' configuration, so that runtime changes survive a reload."""
+"""Changes of the load balancers' configuration, so that runtime changes survive a reload, and when they are needed."""
+
+from collections.abc import Mapping
 
 from msgspec import field
 from msgspec.structs import replace
@@ -10,11 +12,24 @@ from console.change.operations.pools.operations import (
     mark_server_missing,
     update_pool_members,
 )
+from console.change.operations.pools.persist_option import LASTING_CHECK_NAME, NO, PERSIST_PARAMETER
+from console.change.values.action import ParameterValue
 from console.change.values.operation import Operation
+from console.change.values.plan import Plan
 from console.cluster.prediction import replace_named
 from console.cluster.snapshot import PoolMember, Snapshot
 from console.ports.protocols import LineChange, Persists
 from console.watch.instances.plugin_instances import PluginInstances
+
+
+def must_last(snapshot: Snapshot, parameters: Mapping[str, ParameterValue]) -> bool:
+    """Whether a plan writes the configuration where that is needed, and is not safe if it cannot."""
+    return snapshot.persists_changes and parameters.get(PERSIST_PARAMETER.name, NO) != NO
+
+
+def promises_to_last(plan: Plan, snapshot: Snapshot) -> bool:
+    """Whether the plan was confirmed as a lasting change."""
+    return must_last(snapshot, plan.parameters) and all(check.name != LASTING_CHECK_NAME for check in plan.checks)
 
 
 class LineEdit(Immutable, tag="Rewrite"):

@@ -1,11 +1,8 @@
 """`--persist`, with which a change of a server need not last through a reload."""
 
-from collections.abc import Mapping
-
 from msgspec.structs import replace
 
-from console.change.values.action import Parameter, ParameterValue
-from console.change.values.plan import Plan
+from console.change.values.action import Parameter
 from console.cluster.snapshot import Snapshot
 
 NO = "no"
@@ -36,13 +33,3 @@ PERSIST_RETURN_PARAMETER = replace(
     hint="force: also if disabled by hand",
 )
 TEMPORARY = {PERSIST_PARAMETER.name: NO}
-
-
-def must_last(snapshot: Snapshot, parameters: Mapping[str, ParameterValue]) -> bool:
-    """Whether a plan writes the configuration where that is needed, and is not safe if it cannot."""
-    return snapshot.persists_changes and parameters.get(PERSIST_PARAMETER.name, NO) != NO
-
-
-def promises_to_last(plan: Plan, snapshot: Snapshot) -> bool:
-    """Whether the plan was confirmed as a lasting change."""
-    return must_last(snapshot, plan.parameters) and all(check.name != LASTING_CHECK_NAME for check in plan.checks)

@@ -25,7 +25,8 @@ from console.watch.instances.plugin_instances import PluginInstances
 MIN_IDLE_TIME_S = 1.0
 """How long a server must have no sessions before it counts as drained."""
 DEFAULT_DEADLINE_S = 60.0
-CHOICES_ON_TIMEOUT = ("wait", "extend", "end-sessions", "undo")
+END_SESSIONS = "end-sessions"
+CHOICES_ON_TIMEOUT = ("wait", "extend", END_SESSIONS, "undo")
 """The possible actions if sessions remain at the deadline."""
 GRACE_PERIOD_S = 30.0
 """How long sessions that cannot be seen get to end."""
@@ -229,7 +230,7 @@ def make_session_wait_step(
             Abridged(f"wait until {server.name} gets no more requests", "wait for its requests to end"),
             RequestsHaveEnded(to_backend_server(pools[0]), pools[0].flag_wait_s),
             _choose_flag_deadline_s(deadline_s, pools[0].flag_wait_s),
-            timeout_choices=tuple(choice for choice in CHOICES_ON_TIMEOUT if choice != "end-sessions"),
+            timeout_choices=tuple(choice for choice in CHOICES_ON_TIMEOUT if choice != END_SESSIONS),
         )
     counted = [pool for pool in pools if pool.sessions is not None]
     endable = tuple(
@@ -246,7 +247,7 @@ def make_session_wait_step(
         deadline_s,
         stable_for_s=MIN_IDLE_TIME_S,
         timeout_choices=tuple(
-            choice for choice in CHOICES_ON_TIMEOUT if choice != "end-sessions" or endable or uncounted
+            choice for choice in CHOICES_ON_TIMEOUT if choice != END_SESSIONS or endable or uncounted
         ),
         end_sessions_operation=EndSessions(endable) if endable else None,
     )

@@ -5,12 +5,12 @@ from typing import Any
 
 from msgspec.structs import asdict, astuple, replace
 
-from console.base.values.freshness import is_fresh
+from console.base.values.freshness import is_fresh, is_not_read_yet
 from console.base.values.immutable import Immutable
 from console.change.operations.pools.operations import BackendServer, update_pool_members
-from console.change.operations.pools.unreachable_balancers import find_unreachable_balancers
 from console.change.values.plan import Plan
-from console.cluster.snapshot import Health, Snapshot
+from console.cluster.replication.reachability import is_seen_up
+from console.cluster.snapshot import Balancer, Health, Snapshot
 
 
 def find_skipped_balancers(snapshot: Snapshot) -> tuple[str, ...]:
@@ -24,6 +24,14 @@ def find_down_balancers(snapshot: Snapshot) -> tuple[str, ...]:
     if not any(balancer.health is Health.UP for balancer in recent):
         return ()
     return tuple(balancer.name for balancer in recent if balancer.health is Health.DOWN)
+
+
+def find_unreachable_balancers(snapshot: Snapshot) -> tuple[Balancer, ...]:
+    """The unread load balancers that plans leave out; see unreachable_balancers.py. A first read may still succeed."""
+    if not any(map(is_seen_up, snapshot.balancers)):
+        return ()
+    unknown = (balancer for balancer in snapshot.balancers if balancer.health is Health.UNKNOWN)
+    return tuple(balancer for balancer in unknown if not is_not_read_yet(balancer))
 
 
 def drop_pools_of_skipped_balancers(snapshot: Snapshot) -> Snapshot:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from console.base.values.abridged import Abridged
 from console.base.values.duration import format_duration
 from console.base.values.text import join_names, pluralize
-from console.change.operations.pools.abilities import list_uncounted_session_notes
+from console.change.operations.pools.session_wait import GRACE_PERIOD_S
 from console.change.values.plan import Plan
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.remaining_traffic import describe_fixes, join_routes
@@ -25,7 +25,7 @@ def list_drain_notes(snapshot: Snapshot, server: AppServer, *, then_maint: bool 
         *(_list_cut_off_notes(server) if then_maint else _list_kept_client_notes(server)),
         *_list_alias_notes(server),
         *_list_connection_notes(snapshot, server),
-        *list_uncounted_session_notes(server),
+        *_list_uncounted_session_notes(server),
         *_list_side_effects([entry for entry in server.entries if entry.admin is Admin.READY]),
     )
 
@@ -176,3 +176,13 @@ def _list_connection_notes(snapshot: Snapshot, server: AppServer) -> Iterator[st
 def _list_side_effects(entries: Sequence[PoolMember]) -> Iterator[str]:
     for effect in dict.fromkeys(effect for entry in entries for effect in entry.side_effects):
         yield f"In {join_backend_names(entry for entry in entries if effect in entry.side_effects)}, {effect}."
+
+
+def _list_uncounted_session_notes(server: AppServer) -> Iterator[str]:
+    """The backends in which the end of its sessions is not counted."""
+    if uncounted := [pool for pool in server.entries if pool.sessions is None and not pool.is_assumed]:
+        yield (
+            f"The number of sessions of {server.name} in {join_backend_names(uncounted)} is unknown: the plan waits "
+            "for the old workers of the load balancer or, if they cannot be seen, for a grace period of up to "
+            f"{GRACE_PERIOD_S:g} s."
+        )

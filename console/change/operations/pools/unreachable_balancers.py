@@ -10,23 +10,14 @@ lb2. If a firewall only keeps the console from lb1, which still holds the addres
 """
 
 from console.base.values.abridged import Abridged
-from console.base.values.freshness import get_reason, is_fresh, is_not_read_yet
+from console.base.values.freshness import get_reason, is_fresh
 from console.base.values.reason import ReasonCode, classify
 from console.base.values.text import join_names
 from console.change.operations.pools.fixes import describe_unread_fix
 from console.change.values.plan import Check
-from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.balancer_clients import has_clients, list_other_holders
 from console.cluster.site_model.failed_nodes import answers_only_errors
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, ServiceState, Snapshot
-
-
-def find_unreachable_balancers(snapshot: Snapshot) -> tuple[Balancer, ...]:
-    """Those that plans leave out by rule 1. A first read that has not ended yet may still succeed."""
-    if not any(map(is_seen_up, snapshot.balancers)):
-        return ()
-    unknown = (balancer for balancer in snapshot.balancers if balancer.health is Health.UNKNOWN)
-    return tuple(balancer for balancer in unknown if not is_not_read_yet(balancer))
 
 
 def warn_of_unreachable_balancer(balancer: Balancer) -> Check:

@@ -8,6 +8,7 @@ from console.change.values.plan import Check, Plan
 from console.cluster.remaining_traffic import describe_hold
 from console.cluster.snapshot import Admin, Hold, Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.services import list_service_nodes
 
 
 def warn_of_hold(draft: Draft) -> Iterator[Remark]:
@@ -45,3 +46,10 @@ def _list_overruled_owners(plan: Plan, hold: Hold) -> tuple[str, ...]:
     owners = (hold.stop.owner,) if hold.stop else ()  # a new hold replaces the record of a stop
     lets_sticky_clients_in = plan.hold.admin_state is Admin.DRAIN and hold.admin is Admin.MAINT
     return (*owners, hold.owner) if plan.hold.admin_state is Admin.READY or lets_sticky_clients_in else owners
+
+
+def list_dns_backends(snapshot: Snapshot, target: str) -> tuple[str, ...]:
+    """The value of `Hold.dns_backends` for this node."""
+    servers = filter(None, map(snapshot.find_app_server, list_service_nodes(snapshot.nodes, target)))
+    slots = ((server.name, entry.backend) for server in servers for entry in server.entries if entry.is_slot)
+    return tuple(sorted({backend if name == target else f"{name}/{backend}" for name, backend in slots}))

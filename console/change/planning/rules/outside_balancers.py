@@ -10,14 +10,15 @@ from collections.abc import Iterator
 
 from console.base.values.abridged import Abridged
 from console.base.values.text import abbreviate_names, inflect, join_names
-from console.change.actions.pools.unmanaged import END_SESSIONS
 from console.change.operations.pools.flag_drain import RequestsHaveEnded
+from console.change.operations.pools.session_wait import END_SESSIONS
 from console.change.operations.pools.skipped_balancers import has_pool_operations
-from console.change.planning.draft import Draft, Lead, Remark
+from console.change.planning.draft import Draft, Lead, Refusal, Remark
 from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.routing.virtual_addresses import is_served_elsewhere
 from console.cluster.snapshot.services import list_service_nodes
+from console.ports.protocols import SetsAdmin
 
 FLAG_NOTE = "The load balancer is not managed. A flag fails its health check, and the server shows when requests end."
 UNSEEN_CLIENTS_FIX = (
@@ -25,6 +26,16 @@ UNSEEN_CLIENTS_FIX = (
     "A buffer of nginx needs `flush=5s` and no `gzip`; Apache needs `BufferedLogs Off`."
 )
 MIN_SAFE_SERVERS = 2
+
+
+def require_managed_balancer(draft: Draft) -> Iterator[Refusal]:
+    """Weights and the list of servers belong to the load balancer's owner. Without flags, so do the states."""
+    balancer = draft.snapshot.unmanaged_balancer
+    action = draft.action
+    if balancer is None or action.unmanaged_fix is None or (balancer.plugin and SetsAdmin in action.capabilities):
+        return
+    fix = action.unmanaged_fix.format(draft.plan.target)
+    yield Refusal(Check(name="load balancer", ok=False, actual="not managed", expected="managed", fix=fix))
 
 
 def warn_of_unlisted_holder(draft: Draft) -> Iterator[Risk]:

@@ -4,13 +4,15 @@ import shlex
 from collections.abc import Iterator
 
 from console.base.values.text import inflect, join_names, pluralize
-from console.change.operations.pools.abilities import check_capabilities
-from console.change.operations.pools.failed_servers import returns_failed_server
+from console.change.actions.pools.checks import check_capabilities
 from console.change.operations.pools.traffic_notes import list_kept_connection_notes
 from console.change.planning.draft import Draft, Remark
-from console.change.values.plan import Check
+from console.change.values.plan import Check, Plan
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
+from console.cluster.findings.steps import list_backend_peers, list_unrepaired_servers
+from console.cluster.findings.unrepaired_servers import REQUESTS_FAULT, find_server_fault, is_out_of_service
 from console.cluster.identity.servers import find_servers_on_same_host
+from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.services import list_service_nodes
 
@@ -35,6 +37,18 @@ def note_kept_connections(draft: Draft) -> Iterator[str]:
 def warn_of_failed_server(draft: Draft) -> Iterator[Risk]:
     if returns_failed_server(draft.snapshot, draft.plan):
         yield Risk(RiskKind.CLIENT_HARM, f"{draft.plan.target} has failed, and has not been seen to work since")
+
+
+def returns_failed_server(snapshot: Snapshot, plan: Plan) -> bool:
+    """Whether the plan gives such a server clients that others serve now. A server that it starts anew may work."""
+    server = snapshot.find_app_server(plan.target)
+    if server is None or not is_out_of_service(server) or any(step.op.started_service for step in plan.steps):
+        return False
+    has_failed = (
+        server.name in list_unrepaired_servers(snapshot) or find_server_fault(snapshot, server.name) == REQUESTS_FAULT
+    )
+    is_returned = any(step.op.new_admin_state is Admin.READY for step in plan.steps)
+    return has_failed and is_returned and any(peer.is_serving for peer in list_backend_peers(snapshot, server.name))
 
 
 def warn_of_neighbours(draft: Draft) -> Iterator[Remark]:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from console.change.operations.pools.abilities import check_capabilities
+from console.change.actions.pools.checks import check_capabilities
 from console.change.operations.pools.configuration_operations import WriteConfigLines
 from console.change.operations.pools.configuration_proofs import HasConfigLines
 from console.change.operations.pools.join_proofs import (
