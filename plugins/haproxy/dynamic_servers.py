@@ -119,7 +119,7 @@ def find_template_server(servers: Iterable[StatsRow], facts: ProxyConfig | None)
 def _find_server_options(facts: ProxyConfig, server: str, template: str) -> tuple[str, ...]:
     """Those of its line; without one, those that it got when it was added."""
     if server in facts.options_by_server:
-        return facts.options_by_server[server]
+        return facts.list_options_to_copy(server)
     host = _find_host_pattern(facts, template)
     return tuple(
         word.replace("{host}", host).replace("{server}", server) for word in _generalize_options(facts, template)
@@ -128,7 +128,7 @@ def _find_server_options(facts: ProxyConfig, server: str, template: str) -> tupl
 
 def _generalize_options(facts: ProxyConfig, template: str) -> tuple[str, ...]:
     """The parameters of a server's line, with placeholders for its names."""
-    words = list(facts.options_by_server.get(template, ()))
+    words = list(facts.list_options_to_copy(template))
     peer = next((parse_options(line) for name, line in facts.options_by_server.items() if name != template), None)
     for option, value in find_own_values(template, _get_host(facts, template), parse_options(words), peer).items():
         index = words.index(option)

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from console.api import ServerModel, parse_digits
+from console.api import Immutable, ServerModel, parse_digits
 
 from .options import find_state, parse_options
 from .sections import OPTION_POSITIONS, Line
@@ -24,6 +24,14 @@ HTTP_CHECK_EXPECT_OPTIONS = frozenset(
 CheckRule = tuple[str, ...]
 
 
+class NewLinePlace(Immutable):
+    """The line after which a new server goes: the last one with the `default-server` of the first regular server."""
+
+    line: Line
+    defaults: tuple[str, ...]
+    has_regular_server: bool
+
+
 class ProxyConfig(msgspec.Struct):
     """A `defaults`, `frontend`, `backend`, `listen` or `healthcheck` section, with the settings that it inherits."""
 
@@ -39,6 +47,10 @@ class ProxyConfig(msgspec.Struct):
     disabled: bool = False
     default_server_options: tuple[str, ...] = ()
     """The parameters of `default-server`, which apply to every server line after it."""
+    defaults_by_server: dict[str, tuple[str, ...]] = {}
+    """The parameters of `default-server` at the line of each server."""
+    new_line_place: NewLinePlace | None = None
+    """None: it has no server outside of conditions, so a new line goes to its end."""
     named_default_options: dict[str, tuple[str, ...]] = {}
     """The parameters of each `default-server name NAME` of HAProxy 3.5, which apply only to a line with `from`."""
     options_by_source: dict[str, tuple[str, ...]] = {}
@@ -128,8 +140,20 @@ class ProxyConfig(msgspec.Struct):
         return self.effective_options_by_server.get(server, self.default_server_options)
 
     def add_inherited_options(self, words: Sequence[str]) -> tuple[str, ...]:
-        """All parameters that a server line with these ones would have at the end of the section."""
-        return self._inherit(words, self.default_server_options)
+        """All parameters that a new server line with these ones would have."""
+        return self._inherit(words, self._new_line_defaults)
+
+    def list_options_to_copy(self, server: str) -> tuple[str, ...]:
+        """The parameters of its line, after those of a `default-server` that a new line would not inherit."""
+        own = self.options_by_server.get(server, ())
+        common = self._new_line_defaults
+        inherited = self.defaults_by_server.get(server, common)
+        has_further = own[:1] != ("from",) and inherited[: len(common)] == common
+        return (*inherited[len(common) :], *own) if has_further else own
+
+    @property
+    def _new_line_defaults(self) -> tuple[str, ...]:
+        return self.new_line_place.defaults if self.new_line_place else self.default_server_options
 
     def is_body_checked_for_server(self, server: str) -> bool | None:
         """Whether the health check of a server checks more than the status code; None: unknown."""
@@ -177,7 +201,7 @@ class ProxyConfig(msgspec.Struct):
                 self.named_default_options[name] = self._inherit(rest, self.named_default_options.get(name, ()))
             case ["default-server", *rest]:
                 self._follow_default_state(line)
-                self.default_server_options = self.add_inherited_options(rest)
+                self.default_server_options = self._inherit(rest, self.default_server_options)
             case ["server", name, address, *rest]:
                 self._add_server(line, name, address, tuple(rest))
             case ["server-template", prefix, numbers, address, *rest]:
@@ -240,12 +264,23 @@ class ProxyConfig(msgspec.Struct):
             self.state_doubt_by_server[name] = self.state_doubt
         elif own_state and own_state.startswith("$"):
             self.state_doubt_by_server[name] = own_state
+        defaults = self.default_server_options
         source = parameters[:2] if parameters[:1] == ("from",) else ()
-        if self.state_doubt or find_state(self.add_inherited_options(source)) == "disabled":
+        if self.state_doubt or find_state(self._inherit(source, defaults)) == "disabled":
             self.servers_with_disabled_default.add(name)
         self.options_by_server[name] = parameters
         self.addresses[name] = address
-        self.effective_options_by_server[name] = self.add_inherited_options(parameters)
+        self.effective_options_by_server[name] = self._inherit(parameters, defaults)
+        self.defaults_by_server[name] = defaults
+        if line.depth == self.lines[0].depth:
+            self._move_new_line_place(line, self.effective_options_by_server[name])
+
+    def _move_new_line_place(self, line: Line, options: Sequence[str]) -> None:
+        place = self.new_line_place
+        had_regular = place is not None and place.has_regular_server
+        has_regular = had_regular or "backup" not in parse_options(options)
+        if place is None or place.defaults == self.default_server_options or has_regular != had_regular:
+            self.new_line_place = NewLinePlace(line, self.default_server_options, has_regular)
 
     def _inherit(self, words: Sequence[str], defaults: tuple[str, ...]) -> tuple[str, ...]:
         match words:

@@ -175,11 +175,10 @@ def _require_line_of(server: str, text: str, old: Line | None) -> str:
 
 
 def _insert(lines: list[str], backend: ProxyConfig, text: str) -> None:
-    """Insert a line outside of conditions, after the last server or else at the end, and indent it like that line."""
+    """Insert a line outside of conditions, after its peers or else at the end, and indent it like that line."""
     header = backend.lines[0]
     unconditional = [line for line in backend.lines if line.depth == header.depth]
-    servers = [line for line in unconditional if line.words[0] == "server"]
-    anchor = (servers or unconditional)[-1]
+    anchor = backend.new_line_place.line if backend.new_line_place else unconditional[-1]
     previous = lines[anchor.number - 1]
     indent = INDENT if anchor is header else previous[: len(previous) - len(previous.lstrip())]
     newline = "\r\n" if lines[header.number - 1].endswith("\r\n") else "\n"
