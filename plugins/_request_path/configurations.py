@@ -3,20 +3,17 @@
 import re
 from contextlib import suppress
 
-from console import api
 from plugins._shared.containers import configuration_check as containers
 from plugins._shared.containers.service import inspect_container
 from plugins._shared.host.facts import ReadError
+from plugins._shared.host.loaded_files import read_matching_lines, search_files
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
-from plugins._shared.host.output import override_output_limit
 from plugins._shared.host.program_tests import find_program
 from plugins._shared.host.programs import APACHE, NGINX, Program
 from plugins._shared.host.services import Service
 from plugins._shared.web_servers.nginx_statements import ParseError
-from plugins.nginx.errors import explain_failed_dump
-from plugins.nginx.upstreams import split_config_dump
+from plugins.nginx.dump import parse_dump, run_dump
 from plugins.systemd import configuration_check as units
-from plugins.systemd.loaded_files import read_matching_lines, search_files
 
 from .forwarding import (
     APACHE_LINE_PATTERN,
@@ -61,17 +58,13 @@ async def read_targets(
 
 
 async def _dump_container_configuration(engine: CommandRunner, service: Service) -> dict[str, str]:
-    """Raises ReadError or ParseError."""
+    """Raises ReadError."""
     argv = [service.plugin, "exec", service.name, "nginx", "-T"]
     with suppress(ReadError), reject_malformed("inspect"):  # behind a script, nginx usually has its default files
         container = await inspect_container(engine, service.plugin, service.name)
         if test := containers.prepare_test(service.plugin, service.name, container):
             argv = [*test.exec_argv, test.start.path, "-T", *test.arguments[1:]]
-    with override_output_limit(api.CONFIG_LIMIT_BYTES):
-        result = await engine.with_masked_keys().run(argv)
-    if result.status:
-        raise ReadError(explain_failed_dump("nginx -T", result))
-    return split_config_dump(result.stdout)
+    return parse_dump("nginx -T", await run_dump(engine, argv, privileged=False))
 
 
 async def list_mentioned_addresses(commands: CommandRunner, service: Service) -> list[Address]:

@@ -16,13 +16,11 @@ from plugins._shared.containers.next_boot import list_mounts
 from plugins._shared.containers.service import ContainerService, inspect_container
 from plugins._shared.host.certificates import CertificateReader
 from plugins._shared.host.node_commands import reject_malformed
-from plugins._shared.host.output import TRUNCATION_MARK, override_output_limit
 from plugins._shared.host.programs import NGINX
 from plugins._shared.host.services import Service
-from plugins.nginx.errors import explain_failed_dump
-from plugins.nginx.upstreams import split_config_dump
+from plugins.nginx.dump import parse_dump, run_dump
 
-from .nginx import NginxCertificates, refuse_invalid_syntax
+from .nginx import NginxCertificates
 
 
 class WebContainerService(ContainerService):
@@ -53,14 +51,7 @@ class WebContainerService(ContainerService):
             return None
         dump = replace(test, arguments=("-T", *test.arguments[1:]))
         await self._commands.require_sudo(dump.argv)
-        with override_output_limit(api.CONFIG_LIMIT_BYTES):
-            result = await self._commands.with_masked_keys().run(dump.argv, privileged=True)
-        if result.status:
-            raise api.Refused(explain_failed_dump(dump.command, result))
-        if TRUNCATION_MARK in result.stdout:
-            raise api.Refused(f"the output of {dump.command} is too large")
-        with refuse_invalid_syntax():
-            return NginxCertificates(split_config_dump(result.stdout))
+        return NginxCertificates(parse_dump(dump.command, await run_dump(self._commands, dump.argv, privileged=True)))
 
     def _make_reader(self, container: Mapping[str, Any]) -> CertificateReader:
         return CertificateReader.for_service(self._commands, self._describe(container).to_host_path)

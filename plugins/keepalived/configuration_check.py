@@ -11,11 +11,11 @@ from posixpath import dirname
 from console import api
 from plugins._shared.host.configuration_check import ERROR_STATUSES, MISSING_RULE_FIX, OWN_FAILURE_PATTERN
 from plugins._shared.host.facts import ReadError
+from plugins._shared.host.loaded_files import find_changeable_path, has_newer_files, list_loaded_files
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
 from plugins._shared.host.programs import KEEPALIVED
 from plugins._shared.host.sudo import SudoCommand
-from plugins.systemd.loaded_files import find_changeable_path, has_newer_files, list_loaded_files
 from plugins.systemd.start_command import expand_arguments, read_environment, read_start_command
 from plugins.systemd.unit_files import verify_unit_files
 

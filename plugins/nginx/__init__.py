@@ -216,7 +216,7 @@ class Nginx:
         affected = [file for upstream in upstreams for file in upstream.files if file in unloaded]
         if affected:
             raise ReadError(describe_files_pending_reload(list(dict.fromkeys(affected))))
-        refusal = describe_files_pending_reload(unloaded) if unloaded else await self._check_writable(upstreams)
+        refusal = describe_files_pending_reload(unloaded) if unloaded else await self._check_writable(config, upstreams)
         missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
         routing = config.routing
@@ -250,8 +250,10 @@ class Nginx:
             ),
         )
 
-    async def _check_writable(self, upstreams: list[Upstream]) -> str:
-        """Why its files cannot be changed, checked every WRITE_ACCESS_CHECK_INTERVAL_S."""
+    async def _check_writable(self, config: ConfigOnDisk, upstreams: list[Upstream]) -> str:
+        """Why its files cannot be changed. The permissions are checked every WRITE_ACCESS_CHECK_INTERVAL_S."""
+        if managed := next(filter(None, (config.refusal_by_upstream[each.name] for each in upstreams)), None):
+            return managed
         if time.monotonic() >= self._checked_at_s + WRITE_ACCESS_CHECK_INTERVAL_S:
             self._refusal = await self._configuration.find_write_problem(upstreams)
             self._checked_at_s = time.monotonic()

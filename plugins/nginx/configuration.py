@@ -16,16 +16,17 @@ from msgspec.structs import replace
 from console import api
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.output import TRUNCATION_MARK, get_first_line, override_output_limit
+from plugins._shared.host.output import get_first_line
 from plugins._shared.host.processes import ProcessListError
 from plugins._shared.host.sudo import DENIAL_PATTERN, PASSWORD_FIX, SudoCommand, escape_regex
 from plugins._shared.host.textfile import TextFile
 from plugins._shared.web_servers.nginx_statements import ParseError
 
-from .errors import describe_error, explain_failed_dump
+from .dump import parse_dump, run_dump
+from .errors import describe_error
 from .process import CLOCK_TOLERANCE_S, NginxProcesses, read_processes
 from .routing import Routing, parse_routing
-from .upstreams import ServerLine, Upstream, parse_upstreams, split_config_dump
+from .upstreams import ServerLine, Upstream, explain_managed_file, parse_upstreams
 
 REREAD_INTERVAL_S = 30.0
 """Seconds after which it is read again even if no known file changed, because a file may have been added."""
@@ -67,6 +68,8 @@ class ConfigOnDisk(api.Immutable):
     """When each file was changed, by the host's wall clock."""
     upstreams: dict[str, Upstream]
     routing: Routing
+    refusal_by_upstream: dict[str, str | None]
+    """Why its lines are left to another tool."""
 
     def list_changed_since(self, time_s: float) -> list[str]:
         return [file for file, changed_s in self.changed_at_s.items() if changed_s > time_s]
@@ -124,21 +127,14 @@ class ConfigManager:
             changed_s = await self._read_ctimes(cached.files)
             if changed_s == cached.changed_at_s:
                 return cached
-        dump = await self._dump()
-        if TRUNCATION_MARK in dump.stdout:
-            limit_kib = api.CONFIG_LIMIT_BYTES // 1024
-            size = f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it"
-            raise ReadError(api.Reason(size, api.ReasonCode.CONFIGURATION, fix="shorten the configuration"))
+        files = await self._read_files()
+        self._paths = list(files)
+        changed_s = await self._read_ctimes(files)
         try:
-            files = split_config_dump(dump.stdout)
-            self._paths = list(files)
-            changed_s = await self._read_ctimes(files)
             if cached and cached.files == files:
                 config = replace(cached, changed_at_s=changed_s)
             else:
-                upstreams = await asyncio.to_thread(parse_upstreams, files)
-                routing = await asyncio.to_thread(parse_routing, files, upstreams)
-                config = ConfigOnDisk(files, changed_s, upstreams, routing)
+                config = await asyncio.to_thread(_parse_config, files, changed_s)
         except (ParseError, KeyError) as problem:
             raise ReadError(f"cannot read the configuration: {problem}") from None
         self._cached = config
@@ -208,6 +204,8 @@ class ConfigManager:
                 raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
             if unloaded := self.list_files_pending_reload(process, config):
                 raise api.Refused(f"{self._host}: {describe_files_pending_reload(unloaded)}; nothing was changed")
+            if managed := config.refusal_by_upstream.get(name):
+                raise api.Refused(f"{self._host}: {managed}")
             file = self._make_file(select(await self._find_upstream(config.files, name)).file)
             before = await file.read()
             after = change(before, select(await self._find_upstream({**config.files, file.path: before}, name)))
@@ -283,20 +281,16 @@ class ConfigManager:
             excerpt = api.clean(result.stdout, MAX_EXCERPT_LENGTH)
             raise ReadError(f"unexpected output of `stat`: {excerpt!r}") from None
 
-    async def _dump(self) -> api.Completed:
+    async def _read_files(self) -> dict[str, str]:
         """Raises ReadError with the fix."""
-        with override_output_limit(api.CONFIG_LIMIT_BYTES):
-            dump = await self._run_nginx("-T")
-        if not dump.status:
-            return dump
-        if DENIAL_PATTERN.search(dump.stderr):
+        dump = await run_dump(self._nginx_commands, (*self._program, "-T"), privileged=True)
+        if dump.status and DENIAL_PATTERN.search(dump.stderr):
             self._denied_until_s = time.monotonic() + DENIED_INTERVAL_S
             raise ReadError(SUDO_DENIED_REASON)
-        error = describe_error(dump)
-        if not self.commands.uses_sudo and "Permission denied" in error:
+        if dump.status and not self.commands.uses_sudo and "Permission denied" in (error := describe_error(dump)):
             problem = f"`nginx -T` needs `sudo = true`: {error}"
             raise ReadError(api.Reason(problem, api.ReasonCode.PERMISSION_DENIED, fix=SUDO_SETTING_FIX))
-        raise ReadError(explain_failed_dump("`nginx -T`", dump))
+        return parse_dump("`nginx -T`", dump)
 
     async def _run_nginx(self, *options: str) -> api.Completed:
         return await self._nginx_commands.run((*self._program, *options), privileged=True)
@@ -307,3 +301,10 @@ def describe_files_pending_reload(files: Sequence[str]) -> str:
     fix = "run `nginx -s reload`, or restore the file and reload"
     problem = f"nginx has not loaded the changes in {', '.join(files)}"
     return api.Reason(problem, api.ReasonCode.CONFIGURATION, fix=fix, separator=": ")
+
+
+def _parse_config(files: dict[str, str], changed_at_s: dict[str, float]) -> ConfigOnDisk:
+    """Raises ParseError."""
+    upstreams = parse_upstreams(files)
+    refusals = {name: explain_managed_file(files, upstream) for name, upstream in upstreams.items()}
+    return ConfigOnDisk(files, changed_at_s, upstreams, parse_routing(files, upstreams), refusals)

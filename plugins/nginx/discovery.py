@@ -19,10 +19,17 @@ from console.api import (
     split,
 )
 from console.internal_api import is_loopback
-from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, list_passes
-from plugins._shared.web_servers.nginx_statements import MAX_INCLUDE_DEPTH, ParseError, parse_statements
+from plugins._shared.web_servers.nginx_blocks import (
+    MAX_INCLUDE_DEPTH,
+    Block,
+    Pass,
+    list_blocks,
+    list_passes,
+    resolve_include,
+)
+from plugins._shared.web_servers.nginx_statements import ParseError, check_syntax, parse_statements
 
-from .upstreams import DEFAULT_PORT, HTTPS_PORT, ServerLine, Upstream, check_syntax, parse_upstreams
+from .upstreams import DEFAULT_PORT, HTTPS_PORT, ServerLine, Upstream, explain_managed_file, parse_upstreams
 
 EXACT_SERVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
 """Not `_`, a wildcard, a regular expression or a variable."""
@@ -38,7 +45,7 @@ class ConfigReader:
     async def read(path: str, files: Files) -> WrittenBalancer:
         texts: dict[str, str] = {}
         try:
-            await _read_with_includes(path, PurePosixPath(path).parent, files, texts, 0)
+            await _read_with_includes(path, files, texts, 0)
             upstreams = parse_upstreams(texts)
         except ParseError as error:
             raise ValueError(str(error)) from None
@@ -49,7 +56,8 @@ class ConfigReader:
         blocks = list_blocks(texts)
         upstreams, passes = _leave_out_web_server(upstreams, list(list_passes(blocks)))
         servers, server_notes = _read_servers(upstreams, passes)
-        notes = dict.fromkeys((*server_notes, *_list_skipped(texts), *_describe_direct_passes(upstreams, passes)))
+        notes = dict.fromkeys((*server_notes, *_list_skipped(blocks), *_describe_direct_passes(upstreams, passes)))
+        notes |= dict.fromkeys(filter(None, (explain_managed_file(texts, each) for each in upstreams.values())))
         ca_files = (each.block.find_value("proxy_ssl_trusted_certificate") for each in passes)
         settings = {"host": files.host or "local"}
         pid_file = blocks[0].find_value("pid")
@@ -192,37 +200,30 @@ def _describe_direct_passes(upstreams: Container[str], passes: Sequence[Pass]) -
             yield f"skipped `{each.directive} {each.target}`: only servers in an `upstream` can be managed"
 
 
-def _list_skipped(texts: Mapping[str, str]) -> Iterator[str]:
+def _list_skipped(blocks: Sequence[Block]) -> Iterator[str]:
     """Servers that are in a state file, and health checks."""
-    for file, text in texts.items():
-        blocks: list[str] = []
-        for statement in parse_statements(file, text):
-            if statement.terminator == "{":
-                blocks.append(statement.name)
-            elif statement.terminator == "}" and blocks:
-                blocks.pop()
-            if statement.name == "state" and len(statement.words) == 2 and blocks[-1:] == ["upstream"]:
+    for block in blocks:
+        for name, *arguments in block.directives:
+            if name == "state" and len(arguments) == 1 and block.name == "upstream":
                 yield (
-                    f"NGINX Plus keeps servers in the `state` file {statement.words[1][0]}, which is not read: "
+                    f"NGINX Plus keeps servers in the `state` file {arguments[0]}, which is not read: "
                     'use plugin = "nginx-plus" with the `url` of its API and state_file = true, '
                     "and add a [[nodes]] table for each server"
                 )
-            if statement.name == "health_check":
+            if name == "health_check":
                 yield "`health_check` is not read: set the path in [health]"
 
 
-async def _read_with_includes(
-    path: str, folder: PurePosixPath, files: Files, texts: dict[str, str], depth: int
-) -> None:
+async def _read_with_includes(path: str, files: Files, texts: dict[str, str], depth: int) -> None:
     texts[path] = await files.read(path)
     if sum(map(len, texts.values())) > CONFIG_LIMIT_BYTES:
         raise ValueError(f"{path} and the files before it are larger than {CONFIG_LIMIT_BYTES // 1024} KiB together")
     check_syntax(path, texts[path])
     for statement in parse_statements(path, texts[path]):
         if statement.include_pattern and depth < MAX_INCLUDE_DEPTH:
-            for included in await files.matching(str(folder / statement.include_pattern)):
+            for included in await files.matching(resolve_include(next(iter(texts)), statement.include_pattern)):
                 if included not in texts:
-                    await _read_with_includes(included, folder, files, texts, depth + 1)
+                    await _read_with_includes(included, files, texts, depth + 1)
 
 
 def _read_listeners(server: Block) -> Iterator[WrittenFrontend]:

@@ -38,7 +38,7 @@ class Routing(Immutable, kw_only=True):
 
 def parse_routing(files: Mapping[str, str], upstreams: Collection[str]) -> Routing:
     """Raises ParseError."""
-    blocks = list_blocks({name: text if RELEVANT_FILE_PATTERN.search(text) else "" for name, text in files.items()})
+    blocks = list_blocks(files, RELEVANT_FILE_PATTERN)
     passes = [resolved for each in list_passes(blocks) for resolved in _resolve_variable(each, blocks)]
     pools = {each.pool for each in passes}
     direct = (each for each in passes if each.pool and each.pool not in upstreams)

@@ -2,22 +2,19 @@
 
 import re
 from collections.abc import Mapping
-from pathlib import PurePosixPath
+from itertools import groupby
 
 import msgspec
 
-from console.api import Admin, Immutable, parse_digits
+from console.api import Admin, Immutable, Reason, ReasonCode, parse_digits
+from plugins._shared.host.managing_tools import find_managing_tool
+from plugins._shared.web_servers.nginx_blocks import list_blocks
 from plugins._shared.web_servers.nginx_statements import (
-    MAX_INCLUDE_DEPTH,
-    SPACE_OR_COMMENT_PATTERN,
-    ParseError,
     Statement,
     Token,
-    parse_statements,
 )
 
-DUMP_FILE_HEADER_PREFIX = "# configuration file "
-"""Begins the line that `nginx -T` writes before each file."""
+RELEVANT_FILE_PATTERN = re.compile("upstream|include")
 HASH_DIRECTIVES = frozenset({"ip_hash", "hash"})
 """Directives that choose a client's server by a hash, and move the client when that server is drained."""
 STICKY_DIRECTIVES = HASH_DIRECTIVES | {"sticky"}
@@ -118,60 +115,21 @@ class Upstream(msgspec.Struct):
     has_consistent_hash: bool = False
 
 
-def split_config_dump(dump: str) -> dict[str, str]:
-    """The files that `nginx -T` prints, the main one first. Raises ParseError."""
-    files: dict[str, str] = {}
-    name = ""
-    lines = list[str]()
-    for line in dump.split("\n"):
-        if line.startswith(DUMP_FILE_HEADER_PREFIX) and line.endswith(":"):
-            if name:
-                files[name] = "\n".join(lines)
-            name = line.removeprefix(DUMP_FILE_HEADER_PREFIX)[:-1]
-            lines = []
-        else:
-            lines.append(line)
-    if not name:
-        raise ParseError("nginx -T printed no configuration file")
-    return {**files, name: "\n".join(lines)}
-
-
 def parse_upstreams(files: Mapping[str, str]) -> dict[str, Upstream]:
     """Every upstream block with its servers, also those in included files. Raises ParseError."""
-    main = next(iter(files))
-    folder = PurePosixPath(main).parent
     upstreams: dict[str, Upstream] = {}
-
-    def read(file: str, parent: Upstream | None, depth: int) -> None:
-        upstream = parent
-        level = 0
-        for statement in parse_statements(file, files[file]):
-            level += {"{": 1, "}": -1}.get(statement.terminator, 0)
-            if upstream is None:
-                if statement.terminator == "{" and statement.name == "upstream" and len(statement.words) > 1:
-                    name = statement.words[1][0]
-                    level = 0
-                    upstream = upstreams.setdefault(name, Upstream(name))
-                    upstream.files.append(file)
-            elif statement.terminator == "}" and level < 0:
-                upstream = None
-            elif statement.include_pattern and depth < MAX_INCLUDE_DEPTH:
-                pattern = str(folder / statement.include_pattern)
-                for included in sorted(name for name in files if PurePosixPath(name).match(pattern)):
-                    upstream.files.append(included)
-                    read(included, upstream, depth + 1)
-            else:
-                _apply_directive(upstream, file, statement)
-
-    for file in files:
-        if file == main or "upstream" in files[file]:  # skips long lists of addresses or redirects
-            read(file, None, 0)
+    for block in list_blocks(files, RELEVANT_FILE_PATTERN):
+        if block.name == "upstream":
+            upstream = upstreams.setdefault(block.argument, Upstream(block.argument))
+            upstream.files += block.files
+            for statement in block.statements:
+                _apply_directive(upstream, statement)
     return upstreams
 
 
-def _apply_directive(upstream: Upstream, file: str, statement: Statement) -> None:
-    if statement.name == "server" and statement.terminator == ";" and len(statement.words) > 1:
-        upstream.servers.append(ServerLine(file, statement.words, statement.end_offset))
+def _apply_directive(upstream: Upstream, statement: Statement) -> None:
+    if statement.name == "server" and len(statement.words) > 1:
+        upstream.servers.append(ServerLine(statement.file, statement.words, statement.end_offset))
     elif statement.name in STICKY_DIRECTIVES:
         upstream.sticky = True
         if statement.name in HASH_DIRECTIVES:
@@ -179,27 +137,12 @@ def _apply_directive(upstream: Upstream, file: str, statement: Statement) -> Non
             upstream.has_consistent_hash = statement.words[-1][0] == "consistent"
 
 
-def check_syntax(file: str, text: str) -> None:
-    """Raises ParseError where nginx rejects the file and servers would be overlooked, as in a template."""
-
-    def make_error(offset: int, cause: str) -> ParseError:
-        return ParseError(f"{file}: line {text.count(chr(10), 0, offset) + 1}: {cause}; nginx does not accept this")
-
-    blocks: list[Statement] = []
-    end_offset = 0
-    for statement in parse_statements(file, text):
-        end_offset = statement.end_offset
-        is_end = statement.terminator == "}"
-        if is_end == bool(statement.words) or (is_end and not blocks):
-            raise make_error(end_offset, f"unexpected `{statement.terminator}`")
-        later_servers = [start for word, start, _ in statement.words[1:] if word == "server"]
-        if later_servers and blocks and blocks[-1].name == "upstream":
-            raise make_error(later_servers[0], "`;` is missing before `server`")
-        if is_end:
-            blocks.pop()
-        elif statement.terminator == "{":
-            blocks.append(statement)
-    if blocks:
-        raise make_error(blocks[-1].end_offset, "the block is not closed")
-    if SPACE_OR_COMMENT_PATTERN.sub("", text[end_offset:]):
-        raise make_error(len(text.rstrip()), "the last directive has no `;`")
+def explain_managed_file(files: Mapping[str, str], upstream: Upstream) -> str | None:
+    """Why its servers are left to the tool that writes them, with the way on; None if they may be edited."""
+    for file, group in groupby(upstream.servers, lambda line: line.file):
+        lines = list(group)
+        first, last = (files[file].count("\n", 0, line.start_offset) + 1 for line in (lines[0], lines[-1]))
+        if tool := find_managing_tool(files[file], first, last):
+            fix = f"move the servers of {upstream.name} to an included file that {tool} creates only if it is missing"
+            return Reason(f"{tool} manages {file}, so it is not edited", ReasonCode.CONFIGURATION, fix=fix)
+    return None

@@ -15,6 +15,13 @@ from console import api
 from plugins._shared.host import sudo
 from plugins._shared.host.configuration_check import MISSING_RULE_FIX, TIMEOUT_S, find_error, judge_result
 from plugins._shared.host.facts import LoginName, ReadError
+from plugins._shared.host.loaded_files import (
+    find_changeable_path,
+    has_newer_files,
+    list_loaded_files,
+    may_contain,
+    read_matching_lines,
+)
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure
 from plugins._shared.host.program_tests import TestableProgram, find_program
@@ -24,7 +31,6 @@ lazy from plugins._web_servers import apache, nginx
 lazy from plugins._web_servers.apache import ApacheCertificates
 lazy from plugins._web_servers.nginx import NginxCertificates
 
-from .loaded_files import find_changeable_path, has_newer_files, list_loaded_files, may_contain, read_matching_lines
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
 
 PATH_VARIABLES = ("APACHE_CONFDIR", "APACHE_ENVVARS", "HTTPD_INSTANCE", "PHPRC", "PHP_INI_SCAN_DIR")

@@ -6,6 +6,7 @@ from contextlib import suppress
 from console import api
 from plugins._shared.host.boot_starters import verify_unit_start
 from plugins._shared.host.facts import ReadError
+from plugins._shared.host.loaded_files import has_newer_files
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import PHP_FPM
 from plugins._shared.host.scripts import load_script
@@ -14,7 +15,6 @@ from plugins._shared.host.units import UnitProperties
 from .boot import BOOT_PROPERTIES, find_boot_problem
 from .configuration_check import UnitConfigurationTest, prepare_test
 from .listeners import find_socket_fault
-from .loaded_files import has_newer_files
 from .php_fpm import find_driver_fault, find_socket_owner_fault
 from .start_command import expand_arguments, read_environment, read_start_command
 from .unit_files import verify_unit_files

@@ -8,9 +8,8 @@ from collections.abc import Sequence
 from posixpath import dirname
 
 from console import api
+from plugins._shared.host.loaded_files import has_newer_files, may_contain
 from plugins._shared.host.node_commands import CommandRunner
-
-from .loaded_files import has_newer_files, may_contain
 
 SOCKET_SETTING_PATTERN = r"^\s*listen\.(owner|group|acl_users|acl_groups)\s*=|^\s*listen\.mode\s*=.*[67]\b"
 DRIVER_PATTERN = r"^[^;]*extension\]?\s*=.*mongodb"

@@ -41,8 +41,9 @@ from plugins.haproxy.sections import SourceFile
 from plugins.haproxy.server_lines import parse_server_lines
 from plugins.haproxy.servers import parse_pool_members
 from plugins.mongodb.documents import MemberReadings, make_failed_view, make_member_view
+from plugins.nginx.dump import split_config_dump
 from plugins.nginx.routing import parse_routing
-from plugins.nginx.upstreams import parse_upstreams, split_config_dump
+from plugins.nginx.upstreams import parse_upstreams
 from plugins.passwork import get_database_health, require_healthy
 from plugins.ssh import known_hosts
 from plugins.ssh.configuration import Configuration

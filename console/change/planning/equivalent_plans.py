@@ -35,9 +35,8 @@ from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.operations import Resize, StartOrStopService
 from console.change.operations.nodes.preparation import PlaceFile, RestoreFile, TurnUnusedService, is_unused
 from console.change.operations.nodes.prepare_option import BY_HAND
-from console.change.operations.pools.operations import SetAdminState, SetWeights, to_backend_server
+from console.change.operations.pools.operations import SetAdminState, SetWeights, find_pool_member, to_backend_server
 from console.change.operations.pools.persist_option import TEMPORARY
-from console.change.operations.pools.proofs import find_pool_member
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.grading import grade_no_change, grade_operation
 from console.change.values.action import ParameterValue, select_downtime_mark

@@ -7,11 +7,11 @@ from posixpath import normpath
 
 from console import api
 from plugins._shared.host.facts import ReadError
+from plugins._shared.host.loaded_files import search_files
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import APACHE, NGINX
 from plugins._shared.host.services import DEADLINE_S, Service
 from plugins.systemd.configuration_check import prepare_test
-from plugins.systemd.loaded_files import search_files
 
 LINE_PATTERN = r"(^|[{};])\s*(Document)?root\s"
 """For grep. Other lines may have secrets, and stay on the host."""

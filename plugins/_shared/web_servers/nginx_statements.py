@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from console.api import Immutable
 
-MAX_INCLUDE_DEPTH = 10
 SPACE_OR_COMMENT_PATTERN = re.compile(r"\s+|#.*")
 """White space or a comment."""
 LUA_TOKEN_PATTERN = re.compile(
@@ -24,6 +23,7 @@ class ParseError(Exception):
 class Statement(Immutable):
     """A directive, or the end of a block."""
 
+    file: str
     words: tuple[Token, ...]
     end_offset: int
     """The position after its terminator."""
@@ -55,10 +55,36 @@ def parse_statements(file: str, text: str) -> Iterator[Statement]:
             pos = end
             continue
         pos += 1
-        yield Statement(tuple(words), pos, text[pos - 1])
+        yield Statement(file, tuple(words), pos, text[pos - 1])
         if text[pos - 1] == "{" and words and words[0][0].endswith("_by_lua_block"):
             pos = _find_lua_end(text, pos)  # code in another language; only its braces are parsed
         words = []
+
+
+def check_syntax(file: str, text: str) -> None:
+    """Raises ParseError where nginx rejects the file and servers would be overlooked, as in a template."""
+
+    def make_error(offset: int, cause: str) -> ParseError:
+        return ParseError(f"{file}: line {text.count(chr(10), 0, offset) + 1}: {cause}; nginx does not accept this")
+
+    blocks: list[Statement] = []
+    end_offset = 0
+    for statement in parse_statements(file, text):
+        end_offset = statement.end_offset
+        is_end = statement.terminator == "}"
+        if is_end == bool(statement.words) or (is_end and not blocks):
+            raise make_error(end_offset, f"unexpected `{statement.terminator}`")
+        later_servers = [start for word, start, _ in statement.words[1:] if word == "server"]
+        if later_servers and blocks and blocks[-1].name == "upstream":
+            raise make_error(later_servers[0], "`;` is missing before `server`")
+        if is_end:
+            blocks.pop()
+        elif statement.terminator == "{":
+            blocks.append(statement)
+    if blocks:
+        raise make_error(blocks[-1].end_offset, "the block is not closed")
+    if SPACE_OR_COMMENT_PATTERN.sub("", text[end_offset:]):
+        raise make_error(len(text.rstrip()), "the last directive has no `;`")
 
 
 def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:

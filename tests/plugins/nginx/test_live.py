@@ -106,6 +106,17 @@ async def test_what_nginx_does_not_take_is_put_back_to_the_byte_and_what_runs_is
     assert (view.health, view.reason) == (Health.UP, "")
 
 
+async def test_a_file_of_another_tool_is_not_edited(nginx: Nginx, running: NginxProcess) -> None:
+    running.app.write_text(managed := f"# Ansible managed\n{running.app.read_text()}")
+    await LocalShell().run([*running.settings.program, "-s", "reload"])
+    view = await poll_until(nginx.look, lambda view: view.health is Health.UP, "nginx has loaded the file")
+    assert view.writable is False
+    assert f"Ansible manages {running.app}, so it is not edited; move the servers of app" in view.writable_reason
+    with pytest.raises(Refused, match="Ansible manages"):
+        await nginx.set_admin("app", "app2", Admin.MAINT)
+    assert running.app.read_text() == managed
+
+
 async def test_a_file_that_was_broken_before_is_not_touched(nginx: Nginx, running: NginxProcess) -> None:
     running.app.write_text(running.app.read_text() + "nonsense;\n")
     before = running.app.read_bytes()

@@ -4,7 +4,9 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
-from plugins._shared.web_servers.nginx_statements import ParseError
+from plugins._shared.web_servers.nginx_blocks import list_blocks
+from plugins._shared.web_servers.nginx_statements import ParseError, check_syntax
+from plugins.nginx.dump import split_config_dump
 from plugins.nginx.edits import (
     add_server_line,
     format_server_line,
@@ -14,7 +16,7 @@ from plugins.nginx.edits import (
 )
 from plugins.nginx.pools import make_backend, make_pool_member
 from plugins.nginx.routing import Routing
-from plugins.nginx.upstreams import ServerLine, Upstream, check_syntax, parse_upstreams, split_config_dump
+from plugins.nginx.upstreams import ServerLine, Upstream, explain_managed_file, parse_upstreams
 
 MAIN = "/etc/nginx/nginx.conf"
 
@@ -83,6 +85,35 @@ def test_what_an_upstream_includes_belongs_to_it_and_is_edited_where_it_stands()
         ("10.0.0.1:80", "/etc/nginx/conf.d/app.conf"),
         ("10.0.0.2:80", "/etc/nginx/servers/more.conf"),
     ]
+
+
+def test_a_file_counts_in_every_block_that_includes_it() -> None:
+    files = {
+        MAIN: "server { location /a { include ../common; } location /b { include ./../common; } }",
+        "/etc/nginx/../common": "proxy_pass http://app;",
+    }
+    locations = [block for block in list_blocks(files) if block.name == "location"]
+    assert [block.find_value("proxy_pass") for block in locations] == ["http://app"] * 2
+
+
+@pytest.mark.parametrize(
+    ("main", "included", "problem"),
+    [
+        ("# Ansible managed\nupstream app { server a:1; }", "", f"Ansible manages {MAIN}"),
+        ("upstream app { include list; }", "# Managed by Puppet\nserver a:1;", "Puppet manages /etc/nginx/list"),
+        ("# Ansible managed\nupstream app { include list; }", "server a:1;", None),
+        (
+            "upstream app {\n# BEGIN ANSIBLE MANAGED BLOCK\nserver a:1;\n# END ANSIBLE MANAGED BLOCK\n}",
+            "",
+            f"Ansible manages {MAIN}",
+        ),
+        ("# BEGIN ANSIBLE MANAGED BLOCK\nx;\n# END ANSIBLE MANAGED BLOCK\nupstream app { server a:1; }", "", None),
+    ],
+)
+def test_only_the_lines_that_a_tool_writes_are_left_to_it(main: str, included: str, problem: str | None) -> None:
+    files = {MAIN: main, "/etc/nginx/list": included}
+    reason = explain_managed_file(files, parse_upstreams(files)["app"])
+    assert (reason and reason.partition(",")[0]) == problem
 
 
 def test_a_file_that_includes_itself_ends() -> None:

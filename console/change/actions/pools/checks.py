@@ -12,6 +12,7 @@ from console.base.values.freshness import (
     get_reason,
     is_fresh,
 )
+from console.base.values.reason import ReasonCode, classify
 from console.base.values.text import inflect, join_names
 from console.change.operations.pools.fixes import (
     describe_access_fix,
@@ -97,15 +98,25 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
             health = replace(health, actual=value, expected="up", fix="", is_warning_only=True, skipped_balancer=name)
         yield health
         if health.ok:
-            reason = balancer.read_only_reason or "the socket is read-only"
-            access = {True: "yes", False: f"no: {reason}", None: "unknown"}[balancer.writable]
-            yield Check(
-                name=f"{name} accepts changes",
-                ok=balancer.writable is True,
-                actual=access,
-                expected="yes",
-                fix="" if balancer.writable else describe_access_fix(name),
-            ).mark_if_unanswered(reason)
+            yield _check_writable(balancer)
+
+
+def _check_writable(balancer: Balancer) -> Check:
+    """Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix."""
+    reason = balancer.read_only_reason or "the socket is read-only"
+    cause = classify(reason)
+    problem = reason
+    fix = "" if balancer.writable else describe_access_fix(balancer.name)
+    if cause.code is ReasonCode.CONFIGURATION and cause.fix:
+        problem = cause.problem
+        fix = cause.fix
+    return Check(
+        name=f"{balancer.name} accepts changes",
+        ok=balancer.writable is True,
+        actual={True: "yes", False: f"no: {problem}", None: "unknown"}[balancer.writable],
+        expected="yes",
+        fix=fix,
+    ).mark_if_unanswered(reason)
 
 
 def check_health(snapshot: Snapshot, server: AppServer | Balancer) -> Check:

@@ -11,8 +11,14 @@ from collections.abc import Iterator
 
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names, pluralize
-from console.change.operations.pools.operations import AddServers, DeleteServers, EndSessions, SetAdminState, SetWeights
-from console.change.operations.pools.proofs import find_pool_member
+from console.change.operations.pools.operations import (
+    AddServers,
+    DeleteServers,
+    EndSessions,
+    SetAdminState,
+    SetWeights,
+    find_pool_member,
+)
 from console.change.values.operation import Operation
 from console.cluster.findings.pools import join_backend_names
 from console.cluster.routing.serving import group_by_backend

@@ -6,13 +6,12 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
-from console.change.operations.pools.operations import BackendServer, ServerSpec
+from console.change.operations.pools.operations import BackendServer, ServerSpec, find_pool_member
 from console.change.operations.pools.proofs import (
     HasWeight,
     explain_missing_data,
     find_fresh_pool_member,
     find_health_failure,
-    find_pool_member,
     format_backends,
 )
 from console.change.values.proof import Proof, ProofResult

@@ -2,8 +2,7 @@
 
 from collections.abc import Collection, Mapping
 
-from console.change.operations.pools.operations import BackendServer, SetAdminState, to_backend_server
-from console.change.operations.pools.proofs import find_pool_member
+from console.change.operations.pools.operations import BackendServer, SetAdminState, find_pool_member, to_backend_server
 from console.change.values.operation import Operation
 from console.cluster.routing.downtime import is_in_downtime
 from console.cluster.snapshot import Admin, Snapshot

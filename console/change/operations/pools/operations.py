@@ -332,6 +332,13 @@ class RemoveSavedStates(Immutable, Operation, tag="RemoveSavedStates"):
         return snapshot
 
 
+def find_pool_member(snapshot: Snapshot, entry: BackendServer) -> PoolMember | None:
+    """The latest data on a server in a backend; None if it is not there."""
+    entries = (pool for server in snapshot.app_servers for pool in server.entries)
+    wanted = (entry.balancer, entry.backend, entry.server)
+    return next((pool for pool in entries if (pool.balancer, pool.backend, pool.server) == wanted), None)
+
+
 def update_pool_members(
     snapshot: Snapshot, change: Callable[[BackendServer, PoolMember], PoolMember | None]
 ) -> Snapshot:

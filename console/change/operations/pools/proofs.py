@@ -6,7 +6,7 @@ from msgspec import field
 
 from console.base.values.immutable import Immutable, Uncompared
 from console.base.values.text import join_names
-from console.change.operations.pools.operations import AgentStates, BackendServer, to_backend_server
+from console.change.operations.pools.operations import AgentStates, BackendServer, find_pool_member, to_backend_server
 from console.change.values.proof import Proof, ProofResult, is_outdated
 from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
@@ -164,13 +164,6 @@ def explain_missing_data(snapshot: Snapshot, entry: BackendServer, since_s: floa
     if balancer is None or balancer.health is not Health.UP:
         return f"{entry.balancer} cannot be read: {balancer.reason if balancer else 'not in the cluster file'}"
     return f"no new data from {entry.balancer} yet" if is_outdated(balancer.age_s, since_s) else ""
-
-
-def find_pool_member(snapshot: Snapshot, entry: BackendServer) -> PoolMember | None:
-    """The latest data on a server in a backend; None if it is not there."""
-    entries = (pool for server in snapshot.app_servers for pool in server.entries)
-    wanted = (entry.balancer, entry.backend, entry.server)
-    return next((pool for pool in entries if (pool.balancer, pool.backend, pool.server) == wanted), None)
 
 
 def find_fresh_pool_member(snapshot: Snapshot, entry: BackendServer, since_s: float) -> tuple[PoolMember | None, str]:

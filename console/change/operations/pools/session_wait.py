@@ -12,8 +12,8 @@ from console.base.values.abridged import Abridged
 from console.base.values.immutable import Immutable, Uncompared
 from console.base.values.text import clean, join_names, pluralize
 from console.change.operations.pools.flag_drain import RequestsHaveEnded
-from console.change.operations.pools.operations import BackendServer, EndSessions, to_backend_server
-from console.change.operations.pools.proofs import find_fresh_pool_member, find_pool_member
+from console.change.operations.pools.operations import BackendServer, EndSessions, find_pool_member, to_backend_server
+from console.change.operations.pools.proofs import find_fresh_pool_member
 from console.change.values.plan import Step, make_wait_step
 from console.change.values.proof import Proof, ProofMonitor, ProofResult
 from console.cluster.remaining_traffic import describe_remaining_requests, would_lose_requests

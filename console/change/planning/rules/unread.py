@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from console.base.values.freshness import NOT_READ_YET_REASON
 from console.base.values.reason import CONNECTION_FAILURES, Reason, ReasonCode, classify
-from console.change.operations.pools.proofs import find_pool_member
+from console.change.operations.pools.operations import find_pool_member
 from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.planning.draft import Draft
 from console.change.values.plan import Check, Plan

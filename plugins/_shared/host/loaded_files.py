@@ -18,7 +18,7 @@ DIRECTIVE_PATTERN = re.compile(
     r"""(?:"([^"]+)"|'([^']+)'|([^\s;]+))""",
     re.IGNORECASE,
 )
-SEARCH_SCRIPT = 'IFS=; pattern=$1; shift; grep -RhsIiE -- "$pattern" /dev/null $@'
+SEARCH_SCRIPT = 'IFS=; pattern=$1; shift; grep -RhsIiE -D skip -- "$pattern" /dev/null $@'
 NEWER_FILES_SCRIPT = load_script(__file__, "newer_files.sh")
 FIND_CHANGEABLE_SCRIPT = LIST_CHANGEABLE_FUNCTION + load_script(__file__, "find_changeable.sh")
 
@@ -42,12 +42,14 @@ async def list_loaded_files(commands: CommandRunner, files: Sequence[str], inclu
     return found
 
 
-async def read_matching_lines(commands: CommandRunner, files: Sequence[str], pattern: str) -> dict[str, str]:
+async def read_matching_lines(
+    commands: CommandRunner, files: Sequence[str], pattern: str, *, skips_closed_files: bool = False
+) -> dict[str, str]:
     """The lines of each file that match an extended regular expression, with one command. Raises ReadError."""
-    script = 'IFS=; pattern=$1; shift; LC_ALL=C grep -RnIiE -- "$pattern" /dev/null $@'
+    script = 'IFS=; pattern=$1; shift; LC_ALL=C grep -RnIiE -D skip -- "$pattern" /dev/null $@'
     with override_output_limit(api.CONFIG_LIMIT_BYTES):
         result = await commands.with_masked_keys().run(["sh", "-c", script, "sh", pattern, *files])
-    if closed := re.search(r"grep: (.+): Permission denied", result.stderr):
+    if not skips_closed_files and (closed := re.search(r"grep: (.+): Permission denied", result.stderr)):
         raise ReadError(f"this user cannot read {api.clean(closed[1])}")
     if TRUNCATION_MARK in result.stdout:
         raise ReadError(f"{api.clean(files[0])} and its included files are too large")
