@@ -18,6 +18,7 @@ from console.cluster.snapshot.packages import UpdatedPart as UpdatedPart
 from console.cluster.snapshot.packages import UpdateState as UpdateState
 from console.ports.bundled_shell import ForwardingForbidden as ForwardingForbidden
 from console.ports.bundled_shell import RefusedForwarding as RefusedForwarding
+from console.ports.file_edits import get_after_edit as get_after_edit
 from console.ports.file_edits import report_edit as report_edit
 from console.ports.flags import COUNTED_PROBE_AGENT as COUNTED_PROBE_AGENT
 from console.ports.flags import FLAGGED_STATUS as FLAGGED_STATUS

@@ -18,6 +18,7 @@ from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.views import HealthView
 from console.config.clusterfile import ClusterFile, ClusterFileError, get_journal_copy_name, get_probe_name
 from console.config.locations import is_lab_cluster_file
+from console.ports.file_edits import announce_after_edit
 from console.ports.flags import KeepsFlags
 from console.ports.host_preparation import HostFiles, OpensFiles
 from console.ports.interface import add_result_type_check
@@ -307,7 +308,8 @@ class PluginInstances(Immutable, kw_only=True):
     async def list_permissions(self, use: Use) -> list[Permission]:
         """The permissions that all plugins need."""
         ports = (port for port in self._list_ports() if isinstance(port, TellsPermissions))
-        answers = await run_together(*(port.permissions(use) for port in ports))
+        with announce_after_edit(self.after_edit):
+            answers = await run_together(*(port.permissions(use) for port in ports))
         permissions = [permission for answer in answers for permission in answer]
         answered_hosts = {permission.host for permission in permissions if permission.text}
         silent_hosts = {permission.host for permission in permissions if permission.problem} - answered_hosts

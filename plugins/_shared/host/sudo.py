@@ -196,6 +196,11 @@ class SudoEnvironment(Immutable):
         allowed = f"^{pattern}$" if pattern and self._supports_regex else self._format_arguments(" ".join(arguments))
         return f"{self.quoted_user} ALL=({run_as}) NOPASSWD: {self.program_path} {allowed}"
 
+    def format_open_line(self, arguments: Sequence[str]) -> str:
+        """The line that also allows any further arguments. Not every sudo-rs has a wildcard, so it gets the program."""
+        line = f"{self.quoted_user} ALL=(root) NOPASSWD: {self.program_path}"
+        return f"{line} {self._format_arguments(' '.join(arguments))} *" if arguments and not self.is_sudo_rs else line
+
     @property
     def _supports_regex(self) -> bool:
         match = re.match(r"Sudo version (\d+)\.(\d+)\.(\d+)", self.version)
@@ -237,6 +242,8 @@ class SudoCommand(Immutable):
     argv: Sequence[str]
     arguments_regex: str = ""
     """A regular expression for its arguments, if they vary; `argv` is then an example."""
+    takes_more_arguments: bool = False
+    """Any text may follow `argv`."""
     run_as: str = "root"
     note: str = ""
     """What its rule allows that a reader would not expect."""
@@ -305,9 +312,11 @@ async def _make_permission(reader: FactReader, host: str, command: SudoCommand, 
         return await add_warning_if_installed(reader, host, command, place, risk, fix)
     if command.is_unwanted:
         return place
-    if problem := environment.find_unsupported_argument(command.argv[1:]):
+    if not command.takes_more_arguments and (problem := environment.find_unsupported_argument(command.argv[1:])):
         return replace(place, problem=f"no rule for `{shlex.join(command.argv)}`: {problem}")
     line = environment.format_sudoers_line(command.argv[1:], command.arguments_regex, command.run_as)
+    if command.takes_more_arguments:
+        line = environment.format_open_line(command.argv[1:])
     for_group = "%{group}" + line[line.index(" ALL=(") :]
     return replace(
         place,

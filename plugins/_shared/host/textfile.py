@@ -16,7 +16,7 @@ from pathlib import PurePosixPath
 from msgspec.structs import replace
 
 from console import api
-from console.internal_api import KEY_MASK, report_edit
+from console.internal_api import KEY_MASK, get_after_edit, report_edit
 from plugins._shared.host import sudo
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
@@ -46,6 +46,7 @@ ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
     "lines that contain `.watchkeeper-`, only changes to the file are refused."
 )
+AFTER_EDIT_NOTE = "The rule for `after_edit` allows any further arguments, so it can give root access too."
 
 
 class Copies(api.Immutable):
@@ -164,7 +165,10 @@ class TextFile(api.Immutable):
             *(list_checks(copies) if list_checks else []),
         ]
         note = ROOT_ACCESS_NOTE.format(path=self.path)
-        return [SudoCommand(command, note=note, checks_paths=False) for command in commands]
+        needed = [SudoCommand(command, note=note, checks_paths=False) for command in commands]
+        if after_edit := get_after_edit():
+            needed.append(SudoCommand(after_edit, note=AFTER_EDIT_NOTE, takes_more_arguments=True))
+        return needed
 
     @property
     def _sudo_prefix(self) -> str:

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from console import api
+from console.ports.file_edits import announce_after_edit
 from plugins._shared.containers.service import inspect_container, make_inspect_argv
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner
@@ -111,6 +112,21 @@ async def test_the_printed_rules_allow_what_is_run(folder: Path, sudo: str, rust
             await host.nginx.read()
         shell.install(await host.print_rules())
     await Host(folder, shell).use_everything()
+
+
+@pytest.mark.parametrize("sudo", ["sudo", "sudo-rs"])
+async def test_the_printed_rules_allow_an_edit_in_place_and_the_command_after_it(folder: Path, sudo: str) -> None:
+    shell = make_shell(folder, sudo)
+    host = Host(folder, shell)
+    (folder / "link").hardlink_to(host.path)
+    with announce_after_edit(["echo", "commit"]):
+        shell.install(join_rules(await host.commands.list_permissions(await host.file.list_sudo_commands())))
+    await host.file.replace(CONFIG, CONFIG * 2)
+    await host.file.replace(CONFIG * 2, "# new\n")
+    assert (folder / "link").read_text() == "# new\n"
+    await host.commands.change(["echo", "commit", "a new kernel, at last"])
+    with pytest.raises(api.Refused):
+        await host.commands.change(["id"])
 
 
 @pytest.mark.parametrize("sudo", ["sudo", "sudo-rs"])
