@@ -37,7 +37,7 @@ class DeployedFiles:
     log: list[str] = field(default_factory=list)
 
     async def request_url(self, url: str, node: str, expectations: Mapping[str, Any]) -> HealthView:
-        assert url == f"http://{node}:1337/parse/schemas"
+        assert url == f"http://{node}:1337/parse/classes/Order"
         is_failing = (node, self.loaded[node]) in self.failing
         return HealthView(server=node, health=Health.DOWN if is_failing else Health.UP, reason="HTTP 403")
 

@@ -1,6 +1,5 @@
 """The example of the guide deploys a file, leaves unchanged servers alone, and goes back on all servers."""
 
-
 import hashlib
 from collections.abc import Callable
 from pathlib import Path
@@ -17,7 +16,7 @@ from console.session import Session
 from plugins.memory import world
 from tests.change.runbook.deployed_files import EXAMPLE, NEW, OLD, SERVERS, DeployedFiles, simulate_files, write_example
 from tests.change.runbook.operator import Says, followed, told
-from tests.change.sharing.colleagues import CLUSTER, open_console
+from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console, take_over
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
@@ -152,8 +151,8 @@ async def test_equal_files_omit_neither_other_work_nor_a_server_that_is_out(
         ('owner = "root:parse"', 'owner = "-R"', 'owner: expected "USER" or "USER:GROUP"'),
         ('folder = "/etc/parse"', 'folder = "parse"', "folder: expected an absolute path"),
         ('"maint", on = "{target}"', '"maint", on = "{host}"', 'on: expected a node: write "{target}"'),
-        ('{ file = "~/master.key" }', '"hunter2"', "X-Parse-Master-Key seems to have a secret"),
-        ('{ file = "~/master.key" }', '{ file = "master.key" }', "needs an absolute path"),
+        ('{ file = "~/api.key" }', '"hunter2"', "X-Parse-REST-API-Key seems to have a secret"),
+        ('{ file = "~/api.key" }', '{ file = "api.key" }', "needs an absolute path"),
         ('"shop"', '"a\\r\\nb"', "only printable ASCII"),
     ],
 )
@@ -162,3 +161,21 @@ def test_a_mistake_is_refused_before_the_run(tmp_path: Path, old: str, new: str,
         write_example(tmp_path, EXAMPLE.replace(old, new)).check_commands({})
     assert problem in str(error.value)
     assert "hunter2" not in str(error.value)
+
+
+async def test_a_colleague_restores_a_copy_that_was_cut_off_but_makes_none(tmp_path: Path, site: DeployedFiles) -> None:
+    (tmp_path / "runbooks").mkdir()
+    runbook = write_example(tmp_path / "runbooks")
+    async with open_console(tmp_path, "ann") as ann:
+        with collect_kills(ann) as kills:
+            operator = Says(lambda task: task.key != "1/app1/3")
+            await followed(await RunbookRun.start(ann, operator, runbook, {}, "a test"))
+    [kill for kill in kills if kill.stage == "1/app1/2"][3].restore()
+    async with open_console(tmp_path, "bob") as bob:
+        run = await RunbookRun.resume(bob, Says(), await take_over(bob, tmp_path))
+        assert [each.action for each in bob.list_unfinished_runs()] == ["copy-file"]
+        rest = await bob.read_and_dry_run(run.progress.runbook, {}, run.progress)
+        run.roll_back("a test")
+        _, moments = await followed(run)
+    assert "on the machine of the operator who has started the run" in rest[0].message
+    assert (run.progress.outcome, site.log) == ("unwound", ["copy app1", "restore app1"]), moments[-1].message

@@ -150,7 +150,7 @@ COPY_ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=plan_copy,
     find_reversal=None,
-    make_question=make_copy_question,
+    make_question=lambda target, given: make_copy_question(target, given) if given else None,
     parameters=tuple(_list_parameters(copy="The path on this machine", owner="Its owner", mode="Its mode")),
     list_targets=lambda snapshot: (),
     check_resume=lambda snapshot, plan: (),
@@ -160,6 +160,6 @@ RESTORE_ACTION = replace(
     name=RESTORE_NAME,
     description="Restore the file that a runbook has replaced",
     draft_plan=plan_restore,
-    make_question=_make_backup_question,
+    make_question=lambda target, given: _make_backup_question(target, given) if given else None,
     parameters=tuple(_list_parameters(copied="`perhaps` if it is no fault that the host keeps no former file")),
 )
