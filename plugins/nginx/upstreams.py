@@ -9,10 +9,7 @@ import msgspec
 from console.api import Admin, Immutable, Reason, ReasonCode, parse_digits
 from plugins._shared.host.managing_tools import find_managing_tool
 from plugins._shared.web_servers.nginx_blocks import list_blocks
-from plugins._shared.web_servers.nginx_statements import (
-    Statement,
-    Token,
-)
+from plugins._shared.web_servers.nginx_statements import Statement, Token
 
 RELEVANT_FILE_PATTERN = re.compile("upstream|include")
 HASH_DIRECTIVES = frozenset({"ip_hash", "hash"})

@@ -10,9 +10,7 @@ from console.change.operations.pools.skipped_balancers import (
     drop_pools_of_skipped_balancers,
     find_unreachable_balancers,
 )
-from console.change.operations.pools.unreachable_balancers import (
-    warn_of_unreachable_balancer,
-)
+from console.change.operations.pools.unreachable_balancers import warn_of_unreachable_balancer
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.judgement import judge_operations
 from console.change.planning.planner import add_commands

@@ -13,9 +13,7 @@ from console.change.operations.pools.skipped_balancers import (
     find_unreachable_balancers,
     list_used_balancers,
 )
-from console.change.operations.pools.unreachable_balancers import (
-    warn_of_unreachable_balancer,
-)
+from console.change.operations.pools.unreachable_balancers import warn_of_unreachable_balancer
 from console.change.planning.draft import add_remarks
 from console.change.planning.grading import grade_new_risks
 from console.change.planning.rules.skipped_balancers import describe_skipped_balancers

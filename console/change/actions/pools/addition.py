@@ -10,9 +10,7 @@ from console.base.values.immutable import Immutable
 from console.base.values.text import join_names
 from console.change.actions.pools import persist, ramp, reloads
 from console.change.actions.pools.checks import check_drains_are_kept
-from console.change.actions.pools.model_server import (
-    find_modelled_backend,
-)
+from console.change.actions.pools.model_server import find_modelled_backend
 from console.change.actions.pools.persist import Parameters
 from console.change.operations.balancers.reload_operations import EditAndReload
 from console.change.operations.pools.configuration_operations import LineEdit, must_last

@@ -25,9 +25,7 @@ from console.change.operations.pools.skipped_balancers import (
     find_unreachable_balancers,
     list_backend_servers,
 )
-from console.change.operations.pools.unreachable_balancers import (
-    warn_of_unreachable_balancer,
-)
+from console.change.operations.pools.unreachable_balancers import warn_of_unreachable_balancer
 from console.change.values.plan import Check, Plan
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.serving import (

@@ -1,7 +1,7 @@
 """Drafts every change of a server on its load balancers, from the state that the server is to have.
 
-An action says what it wants, and puts the result into its plan. No function edits that plan afterwards: the planner
-has already left out the load balancers that are down, and its rules only read the draft.
+An action says what it wants, and puts the result into its plan. The planner has already left out the load balancers
+that are down or unreachable; its rules name them, and refuse one that is not managed.
 
 Example: `stop app2` wants `Withdrawn(MAINT, stops=True)`. It gets a drain, a wait and the maintenance as `steps`, and
 the edit of haproxy.cfg as `line_steps`. Its own step, the stop of the service, follows them.

@@ -9,17 +9,9 @@ from console.base.values.abridged import Abridged
 from console.base.values.text import join_names
 from console.change.operations.nodes.proofs import ServerHealthy
 from console.change.operations.pools.flag_return import GetsRequestsAgain
-from console.change.operations.pools.operations import (
-    AgentStates,
-    BackendServer,
-    SetAdminState,
-    to_backend_server,
-)
+from console.change.operations.pools.operations import AgentStates, BackendServer, SetAdminState, to_backend_server
 from console.change.operations.pools.proofs import HasAdminState, ServesTraffic
-from console.change.operations.pools.session_wait import (
-    END_SESSIONS,
-    make_session_wait_step,
-)
+from console.change.operations.pools.session_wait import END_SESSIONS, make_session_wait_step
 from console.change.values.action import ReverseAction
 from console.change.values.plan import Plan, PlanError, Step
 from console.change.values.proof import Proof

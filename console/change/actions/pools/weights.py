@@ -12,9 +12,7 @@ from console.change.operations.balancers.reload_operations import EditAndReload,
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer, SetWeights, to_backend_server
 from console.change.operations.pools.proofs import HasWeight
-from console.change.values.action import (
-    ParameterValue,
-)
+from console.change.values.action import ParameterValue
 from console.change.values.plan import Step
 from console.change.values.pool_change import PoolChange, join_changes
 from console.cluster.findings.pools import join_backend_names

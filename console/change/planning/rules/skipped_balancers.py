@@ -7,9 +7,7 @@ An unreachable one may still serve clients, so it has further rules in unreachab
 from collections.abc import Iterator
 
 from console.base.values.text import inflect, join_names
-from console.change.operations.pools.skipped_balancers import (
-    find_unreachable_balancers,
-)
+from console.change.operations.pools.skipped_balancers import find_unreachable_balancers
 from console.change.operations.pools.unreachable_balancers import (
     check_no_clients_are_lost,
     warn_of_unreachable_balancer,
