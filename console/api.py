@@ -96,6 +96,7 @@ from console.cluster.snapshot.inspection import (
     CacheFacts as CacheFacts,
     Certificate as Certificate,
     CertificateInfo as CertificateInfo,
+    ApplicationStart as ApplicationStart,
     DataDirectory as DataDirectory,
     DataDirectoryInfo as DataDirectoryInfo,
     HostTest as HostTest,
@@ -115,6 +116,8 @@ from console.cluster.snapshot.open_writes import OpenWrites as OpenWrites
 from console.cluster.snapshot.open_writes import WriteKind as WriteKind
 from console.cluster.snapshot.commands import CommandHost as CommandHost
 from console.cluster.snapshot.commands import CommandState as CommandState
+from console.cluster.snapshot.file_comparison import FileComparison as FileComparison
+from console.cluster.snapshot.file_comparison import FileRights as FileRights
 from console.cluster.snapshot.preparation import Corrections as Corrections
 from console.cluster.snapshot.preparation import FileCopy as FileCopy
 from console.cluster.snapshot.preparation import FileEdit as FileEdit

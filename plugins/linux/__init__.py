@@ -4,7 +4,6 @@ import asyncio
 import shlex
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime
 
 import msgspec
 from msgspec.structs import replace
@@ -65,7 +64,7 @@ class Linux:
 
     async def read_application_start(
         self, node: str, ports: Collection[int], services: Sequence[NamedService]
-    ) -> tuple[str, datetime]:
+    ) -> api.ApplicationStart:
         return await read_application_start(self._context, node, ports, services)
 
     async def _read_metrics(self, commands: CommandRunner, node: str) -> api.HostView:

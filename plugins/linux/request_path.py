@@ -30,7 +30,7 @@ async def read_request_path(
 
 async def read_application_start(
     context: api.Context, node: str, ports: Collection[int], named: Sequence[NamedService]
-) -> tuple[str, datetime]:
+) -> api.ApplicationStart:
     """Of the applications in `service`, or else of all that is in it, or else of those that are found.
 
     Raises Refused or ShellError.
@@ -44,17 +44,17 @@ async def read_application_start(
         raise api.Refused(trace.doubt or "no unit or container of its application was found")
     host = make_node_runner(context, DEADLINE_S, host=context.hosts[node])
     reads = (_read_start(host if plugin == "systemd" else engine, plugin, name) for plugin, name in services)
-    return min(await api.run_together(*reads), key=lambda start: start[1])
+    return min(await api.run_together(*reads), key=lambda start: start.started_at)
 
 
-async def _read_start(commands: CommandRunner, plugin: str, name: str) -> tuple[str, datetime]:
+async def _read_start(commands: CommandRunner, plugin: str, name: str) -> api.ApplicationStart:
     argv = (plugin, "inspect", "--format", "{{json .State.StartedAt}}", name)
     if plugin == "systemd":
         argv = ("systemctl", "show", "--value", "--property=ActiveEnterTimestamp", name)
     output = commands.get_output(await commands.run(("sh", "-c", AGE_SCRIPT, "sh", *argv)))
     with reject_malformed(f"unexpected time of the start of {name}"):
         started_s, now_s = map(float, output.split())
-    return name, datetime.now(UTC) - timedelta(seconds=now_s - started_s)
+    return api.ApplicationStart(name, datetime.now(UTC) - timedelta(seconds=now_s - started_s))
 
 
 async def _trace(

@@ -15,10 +15,13 @@ from itertools import dropwhile, takewhile, zip_longest
 from msgspec.structs import replace
 
 from console.base.system.tasks import TaskOwner, run_together
+from console.base.system.waiting import wait_until
 from console.base.values.outcome import Outcome
 from console.change.engine.remaining_clients import describe_remaining_clients
 from console.change.journal import events
 from console.change.journal.stage_numbers import describe_stage_key
+from console.change.operations.nodes.proofs import ServerHealthy
+from console.change.operations.nodes.service_steps import START_TIMEOUT_S
 from console.change.runbook.client_tally import ClientTally
 from console.change.runbook.client_use import read_client_use
 from console.change.runbook.context import RunbookContext, check_no_runbook_is_running, require_journal
@@ -60,6 +63,7 @@ from console.change.runbook.rollback import (
     explain_needless_repeat,
     explain_reverted_change,
     explain_unchecked_change,
+    find_starting_server,
     list_newest_changes,
     list_rollbacks,
     make_doubt_question,
@@ -339,8 +343,26 @@ class RunbookRun:
             async for event in self._roll_back_work(rollback.key, task):
                 yield event
         else:
+            if server := find_starting_server(rollback, earlier, snapshot):
+                async for event in self._wait_for_application(server):
+                    yield event
             async for event in self._run_stage(task, undo_id=rollback.run_id):
                 yield event
+
+    async def _wait_for_application(self, server: str) -> AsyncIterator[RunbookEvent]:
+        """Give it the time that a restart would. If it stays down, the stage after this wait reports that."""
+        proof = ServerHealthy(server)
+
+        async def is_healthy() -> bool:
+            began_s = time.monotonic()
+            snapshot = await self._context.session.refresh_nodes(server)
+            return proof.evaluate(snapshot, time.monotonic() - began_s).is_satisfied
+
+        if not await is_healthy():
+            yield RunbookEvent(kind="check", message=f"waiting until {proof.description}")
+            await wait_until(
+                is_healthy, START_TIMEOUT_S, stop=lambda _: self._stage.cancelled, interval_s=READ_INTERVAL_S
+            )
 
     async def _roll_back_work(self, key: str, task: StageTask) -> AsyncIterator[RunbookEvent]:
         """Ask for it only if no client has used the result of that stage, or if the operator accepts a doubt."""

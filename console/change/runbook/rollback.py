@@ -423,6 +423,19 @@ def explain_kept_out_server(
     return f"{name} stays out of service, because {first_open.leftover}. {way_on}"
 
 
+def find_starting_server(
+    rollback: PendingRollback, earlier: Sequence[PendingRollback], snapshot: Snapshot
+) -> str | None:
+    """The server that this rollback returns or tests, if a command may just have restarted it; otherwise None.
+
+    Such a command can end long before the application answers.
+    """
+    task = rollback.task
+    needs_application = task is not None and (task.stage.action == "ready" or task.key.endswith(TEST_AGAIN_KEY))
+    has_command = any(each.task and each.task.stage.command and each.concerns(rollback, snapshot) for each in earlier)
+    return next(filter(snapshot.find_app_server, rollback.nodes), None) if needs_application and has_command else None
+
+
 def explain_needless_repeat(
     progress: RunbookProgress, rollback: PendingRollback, earlier: Sequence[PendingRollback], snapshot: Snapshot
 ) -> str | None:

@@ -1,10 +1,10 @@
 """The processes that get the requests of an application server. Only bundled plugins implement these protocols."""
 
 from collections.abc import Collection, Sequence
-from datetime import datetime
 from typing import Protocol, runtime_checkable
 
 from console.base.values.immutable import Immutable
+from console.cluster.snapshot.inspection import ApplicationStart
 
 
 class NamedService(Immutable, kw_only=True):
@@ -63,5 +63,5 @@ class ReadsRequestPath(Protocol):
 
     async def read_application_start(
         self, node: str, ports: Collection[int], services: Sequence[NamedService]
-    ) -> tuple[str, datetime]:
+    ) -> ApplicationStart:
         """Return the oldest service at the end of that path, and its start. Raises Refused or ShellError."""

@@ -57,7 +57,7 @@ async def read_application_start(plugins: PluginInstances, node: str, ports: Col
         raise Refused("its host is not read")
     services = _list_named_services(plugins.services.get(node))
     try:
-        return ApplicationStart(*await reader.read_application_start(node, ports, services))
+        return await reader.read_application_start(node, ports, services)
     except ShellError as problem:
         raise Refused(str(problem)) from None
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from console import api
-from console.internal_api import FilePlace, FileRights, FileState, report_edit
+from console.internal_api import FilePlace, FileState, report_edit
 from plugins._shared.host import sudo
 from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 from plugins._shared.host.output import describe_failure, override_output_limit
@@ -58,7 +58,7 @@ class RootFiles:
                 return FilePlace(wanted_owner=wanted_owner)
             present_owner, mode, age_s, digest = present[0].rsplit(" ", 3)
             changed_at = datetime.now(UTC) - timedelta(seconds=int(age_s) + 1)  # the host counts whole seconds
-        rights = FileRights(present_owner, mode)
+        rights = api.FileRights(present_owner, mode)
         return FilePlace(wanted_owner=wanted_owner, rights=rights, changed_at=changed_at, digest=digest)
 
     async def has_backup(self, file: api.NeededFile) -> bool:

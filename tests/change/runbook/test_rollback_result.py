@@ -1,6 +1,7 @@
 """A rollback says what is true of each machine, and is "rolled back" only if all are as before and serve."""
 
 import re
+import time
 from pathlib import Path
 
 import click
@@ -12,10 +13,11 @@ from console.change.journal.run_state import list_past_changes
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.report_reader import read_report
 from console.cli.commands.runbook_run import follow_stages
-from console.cluster.snapshot import Admin
+from console.cluster.snapshot import Admin, Health
 from console.cluster.snapshot.node import ServicePart
-from console.cluster.views import ServiceView
+from console.cluster.views import HealthView, ServiceView
 from console.ports.protocols.commands import Command
+from plugins.memory.balancer import MemoryHealth
 from plugins.memory.nodes import MemoryService
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
@@ -193,3 +195,29 @@ async def test_a_rollback_goes_on_while_the_fault_that_it_repairs_appears(
         run.roll_back("a test")
         await followed(run)
     assert (operator.problems, run.progress.outcome) == ([], "unwound")
+
+
+async def test_a_rollback_waits_for_an_application_that_starts_slowly(
+    tmp_path: Path, hosts: SimulatedHosts, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    look = MemoryHealth.look
+    answers_at_s: dict[str, float] = {}
+
+    def restart(command: Command) -> int:
+        if len(hosts.started) == 4:  # the restart after the restore
+            answers_at_s[command.node] = time.monotonic() + 30
+        return 0
+
+    async def look_at_slow_server(check: MemoryHealth, server: str, address: str, port: int | None) -> HealthView:
+        view = await look(check, server, address, port)
+        is_starting = time.monotonic() < answers_at_s.get(server, 0)
+        return replace(view, health=Health.DOWN, reason="connection refused") if is_starting else view
+
+    hosts.work = restart
+    monkeypatch.setattr(MemoryHealth, "look", look_at_slow_server)
+    async with memory_session(tmp_path) as (session, _):
+        run, _ = await followed(await begun(session, Says(lambda task: task.key != "1/app1/5"), EXAMPLE))
+        run = await RunbookRun.resume(session, operator := Says(), run.progress.id)
+        run.roll_back("a test")
+        await followed(run)
+    assert (list(answers_at_s), operator.problems, run.progress.outcome) == (["app1"], [], "unwound")

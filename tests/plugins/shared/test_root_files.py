@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.api import NeededFile, Refused
-from console.internal_api import FilePlace, FileRights
+from console.api import FileRights, NeededFile, Refused
+from console.internal_api import FilePlace
 from console.watch.inspection.file_copies import MAX_SOURCE_BYTES
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.root_files import MAX_FILE_BYTES, SCRIPT, RootFiles
