@@ -75,15 +75,15 @@ def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgre
     """The application has started after the last work on the target, so it cannot have older files in its memory.
 
     If its host does not show that, a restart by this run counts, because its plan proves a stop and a start. Before the
-    work, as in a dry run, it holds if such a restart is possible.
+    work, and in a dry run, it holds if such a restart is possible.
     """
     server = _get_server_name(snapshot, task)
     check = Check(name=f"application of {server}", ok=True, actual="", expected="started after its files changed")
     worked_at = progress.worked_at_by_target.get(task.target) if progress else None
-    if progress is None or worked_at is None:
+    inspection = snapshot.get_inspection(ApplicationStartQuestion(server))
+    if progress is None or worked_at is None or inspection.is_pending:
         is_impossible = check_restart_is_impossible(snapshot, server).ok
         return replace(check, ok=not is_impossible, actual="a person must restart it" if is_impossible else "restarts")
-    inspection = snapshot.get_inspection(ApplicationStartQuestion(server))
     if start := inspection.application_start:
         if start.is_before(worked_at):
             actual = f"{start.name} has run since {format_time(start.started_at)}, and may still have the old files"

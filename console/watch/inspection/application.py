@@ -56,6 +56,8 @@ async def read_application_start(plugins: PluginInstances, node: str, ports: Col
     if node not in plugins.shell_name_by_node or not supports(reader, ReadsRequestPath):
         raise Refused("its host is not read")
     services = _list_named_services(plugins.services.get(node))
+    if node in plugins.services and not services:  # its commands may restart a part of a unit, like supervisorctl
+        raise Refused("its `service` names no unit or container")
     try:
         return await reader.read_application_start(node, ports, services)
     except ShellError as problem:
