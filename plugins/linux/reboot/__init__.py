@@ -12,20 +12,22 @@ from plugins._shared.host.programs import list_programs
 from plugins._shared.host.scripts import load_script
 from plugins.linux.clues.scope import UNIT_FOLDERS, list_unit_patterns
 
+from .kernels import choose_next_kernel
 from .mounts import MountTables, judge_boot_devices, judge_mounts
 
 DEADLINE_S = 10.0
 KERNELS_SCRIPT = load_script(__file__, "kernels.sh")
 SELINUX_SCRIPT = load_script(__file__, "selinux.sh")
-REBOOT_MARK = "/run/reboot-required"
-REBOOT_MARK_SCRIPT = f'[ -n "$WATCHKEEPER_LAB_NODE" ] || [ ! -e {REBOOT_MARK} ] || echo found'
+REBOOT_MARKS = ("/run/reboot-required", "/run/reboot-needed")
+"""Those of Ubuntu and of SUSE."""
+REBOOT_MARK_SCRIPT = f'[ -n "$WATCHKEEPER_LAB_NODE" ] || ls -d {" ".join(REBOOT_MARKS)} 2>/dev/null || true'
 FILE_STAMP_SCRIPT = load_script(__file__, "file_stamp.sh")
 HIDDEN_FILES_SCRIPT = load_script(__file__, "hidden_files.sh")
 ENABLED_UNITS = "/etc/systemd/system/*.wants"
 BOOT_PATTERNS = (
     *("/etc/fstab", "/etc/crypttab", "/etc/hosts", "/etc/tmpfiles.d", "/etc/systemd/system/*.mount"),
     *("/etc/passwd", "/etc/group", "/etc/sysctl.*", "/etc/selinux/config"),
-    *("/boot/vmlinuz-*", REBOOT_MARK, f"{ENABLED_UNITS}/docker.service"),
+    *("/boot/vmlinuz-*", *REBOOT_MARKS, f"{ENABLED_UNITS}/docker.service"),
 )
 VOLATILE_FOLDERS = ("/run/", "/var/run/", "/dev/std", "/dev/fd/", "/proc/")
 """Their files come and go with the processes."""
@@ -66,12 +68,12 @@ class LinuxBoot:
 
     async def read_kernels(self) -> Kernels:
         """Boot loaders start the newest one, unless they are told otherwise."""
-        running, _, following = (await self._commands.read(["sh", "-c", KERNELS_SCRIPT])).partition("\n")
-        return Kernels(running=running, next=following.strip())
+        running, _, installed = (await self._commands.read(["sh", "-c", KERNELS_SCRIPT])).partition("\n")
+        return Kernels(running=running, next=choose_next_kernel(running, installed.split()))
 
     async def find_reboot_reason(self) -> str:
-        is_marked = await self._commands.read(["sh", "-c", REBOOT_MARK_SCRIPT])
-        return f"an update has created {REBOOT_MARK}" if is_marked else ""
+        marks = (await self._commands.read(["sh", "-c", REBOOT_MARK_SCRIPT])).split()
+        return f"an update has created {marks[0]}" if marks else ""
 
     async def read_file_stamp(self, paths: Sequence[str]) -> str:
         return await self._commands.read(["sh", "-c", FILE_STAMP_SCRIPT, "sh", *self._list_patterns(paths)])
