@@ -63,6 +63,9 @@ async def compare_with_members(
         if defects:
             differences += defects
             writer.repair_file(own[0], wanted)
+    for file in list_named_files(wanted, unit) if unit.may_change_any_file else ():
+        if file.kind is FileKind.KEY and written.get(file.setting) != wanted[file.setting]:
+            writer.repair_file(replace(file, is_missing=True), wanted)  # no script of the unit knows this new setting
     text = await _read_config(host, unit, written.get("config", ""))
     shared = _select_writable(select_shared_settings(wanted, membership.peers), text, written)
     adopted = {**wanted, **shared}

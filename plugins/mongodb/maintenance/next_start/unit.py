@@ -24,6 +24,8 @@ LAUNCH_WORD_PATTERN = re.compile(r"numactl|env|sh|bash|exec|nice|ionice|taskset|
 """Programs that run mongod with the unit's user and files, unlike `podman` or `su`; and their options."""
 FILE_PROGRAMS = frozenset({"mkdir", "chown", "chmod", "install", "cp", "touch"})
 """They change only the paths in their arguments."""
+PATHS_BY_KNOWN_SCRIPT = {"percona-server-mongodb-helper.sh": ("/var/log/mongo", "/var/log/mongodb", "/run/mongod.pid")}
+"""The scripts of vendors' units, with all that they prepare among the files of mongod."""
 
 
 class MongodUnit(api.Immutable, kw_only=True):
@@ -77,7 +79,9 @@ def parse_unit(name: str, properties: Mapping[str, str], environment: Mapping[st
     prepared = [posixpath.normpath(word) for argv in preparations for word in argv[1:] if word.startswith("/")]
     for key, root in ROOT_BY_DIRECTORY_PROPERTY.items():
         prepared += [f"{root}/{directory}" for directory in properties[key].split()]
-    runs_script = any(posixpath.basename(argv[0]) not in FILE_PROGRAMS for argv in preparations)
+    preparing_programs = {posixpath.basename(argv[0]) for argv in preparations}
+    prepared += [path for program in preparing_programs for path in PATHS_BY_KNOWN_SCRIPT.get(program, ())]
+    runs_script = bool(preparing_programs - FILE_PROGRAMS - PATHS_BY_KNOWN_SCRIPT.keys())
     ignores_fork = "MONGODB_CONFIG_OVERRIDE_NOFORK" in environment
     return MongodUnit(
         name=name,

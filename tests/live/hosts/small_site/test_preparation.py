@@ -45,8 +45,14 @@ def require_no_trace(site: SmallSite, key: str, path: str, outputs: list[str]) -
     }
 
 
-def test_a_machine_with_only_the_package_becomes_a_secondary(site: SmallSite) -> None:
+@pytest.mark.parametrize("vendor", ["MongoDB", "Percona"])
+def test_a_machine_with_only_the_package_becomes_a_secondary(site: SmallSite, vendor: str) -> None:
     site.power_on(SPARE)
+    if vendor == "Percona":  # its unit first runs a script of this name, which prepares the logs
+        helper = "/usr/bin/percona-server-mongodb-helper.sh"
+        site.lab.write(SPARE, helper, "#!/bin/sh\ntouch /var/log/mongodb/mongod.stdout\n")
+        site.lab.write(SPARE, "/etc/systemd/system/mongod.service.d/vendor.conf", f"[Service]\nExecStartPre={helper}\n")
+        site.run(SPARE, f"chmod 755 {helper}; systemctl daemon-reload")
     key = site.layout.secret("keyfile")
     with site.make_clients() as clients:
         outputs = [site.type_line(ADD_SECONDARY)]

@@ -113,6 +113,12 @@ async def test_a_certificate_is_requested_and_shared_files_are_copied(new: NewHo
     assert (await new.compare(net={"tls": tls})).differences == ()
 
 
+async def test_a_new_key_file_is_copied_although_the_unit_runs_an_unknown_script(new: NewHost) -> None:
+    new.unit = replace(new.unit, may_change_any_file=True)
+    found = await new.compare(security={"keyFile": f"{new.folder}/key"})
+    assert [(copy.source, copy.path) for copy in found.copies] == [("db2", f"{new.folder}/key")]
+
+
 async def test_another_key_is_replaced(new: NewHost, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(comparison, "read_loaded_keys", AsyncMock(return_value={"digest"}))
     new.run(f"umask 077; echo {KEY} >own; echo thekeyofdb2 >copied")

@@ -53,6 +53,14 @@ def test_files_that_the_unit_prepares_are_left_out() -> None:
     assert make_unit("/usr/bin/mongod", install.replace("install", "fetch-key")).may_change_any_file
 
 
+def test_the_helper_of_percona_prepares_only_its_logs() -> None:
+    helper = "ExecStartPre={ path=x ; argv[]=/usr/bin/percona-server-mongodb-helper.sh ; ignore_errors=no }"
+    unit = make_unit("/usr/bin/env bash -c ${NUMACTL} /usr/bin/mongod -f /etc/mongod.conf > /out 2> /err", helper)
+    settings = flatten_options({KEY_FILE: "/etc/mongod.key", "systemLog.path": "/var/log/mongodb/mongod.log"})
+    files = list_named_files(settings, unit)
+    assert ({file.setting for file in files}, unit.may_change_any_file) == ({"storage.dbPath", KEY_FILE}, False)
+
+
 def test_fork_must_match_the_type_of_the_unit() -> None:
     def describe(fork: bool, kind: str, **environment: str) -> str:
         unit = make_unit("/usr/bin/mongod", f"Type={kind}", **environment)
