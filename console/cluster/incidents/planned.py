@@ -18,6 +18,8 @@ class PlannedStopTracker:
         """By node: when its change was last seen running."""
         self._down: set[str] = set()
         self._outdated: set[tuple[str, datetime]] = set()
+        self._up_since: dict[tuple[str, datetime], datetime] = {}
+        """For each note of a stop whose node runs nevertheless."""
 
     def update(self, snapshot: Snapshot, own: Activity | None, problems: Iterable[Problem]) -> set[str]:
         """The nodes whose problems are planned; `own` is the change that this console runs."""
@@ -34,14 +36,16 @@ class PlannedStopTracker:
         return {*self._stops, *self._list_held(snapshot)}
 
     def _list_held(self, snapshot: Snapshot) -> set[str]:
-        """The note of a stop explains nothing once its node has been started by other means."""
+        """The note of a stop explains nothing once its node has run for a while. Its start by a reboot is planned."""
         stops = {(hold.target, hold.stop.since) for hold in snapshot.holds if hold.stop}
         self._outdated &= stops
+        up_since = {}
         for name, since in stops:
             part = snapshot.find_member(name) or snapshot.find_balancer(name) or snapshot.find_app_server(name)
-            is_up = part is not None and part.health is Health.UP
-            if is_up and name not in self._stops and snapshot.at - since > GRACE_PERIOD_AFTER_CHANGE:
-                self._outdated.add((name, since))
+            if part and part.health is Health.UP and name not in self._stops:
+                up_since[name, since] = self._up_since.get((name, since), snapshot.at)
+        self._up_since = up_since
+        self._outdated |= {stop for stop, at in up_since.items() if snapshot.at - at > GRACE_PERIOD_AFTER_CHANGE}
         return {name for name, _ in stops - self._outdated}
 
 

@@ -193,6 +193,14 @@ def test_the_note_of_a_stop_does_not_hide_a_later_failure() -> None:
     assert [incident.started_at for incident in feed((30, down), (30, up), (5, down)).incidents] == [at(60)]
 
 
+def test_the_start_of_a_stopped_member_by_a_reboot_is_no_incident() -> None:
+    holds = (Hold(target="db3", admin=Admin.MAINT, owner="ann", reason="", since=at(0), until=None, stopped=True),)
+    up = replace(calm(), holds=holds)
+    members = tuple(replace(m, restart_age_s=0.5) if m.name == "db3" else m for m in up.replica_set.members)
+    booted = replace(up, replica_set=replace(up.replica_set, members=members))
+    assert feed((60, replace(kill(calm(), "db3"), holds=holds)), (1, booted), (30, up)).incidents == ()
+
+
 def test_a_node_that_does_not_return_from_a_restart_is_an_incident() -> None:
     down = kill(calm(), "db3")
     assert list_titles(feed(HEALTHY, (9, add_lease(down, "restart", "db3")), (30, down))) == ["db3 failed"]
