@@ -39,6 +39,10 @@ def test_stored_incidents_are_shown_and_a_damaged_recording_is_named(tmp_path: P
     assert incident["cause"]["subjects"] == ["lb1", "lb2"]
     assert [(part["service"], part["lasted_s"]) for part in incident["interruptions"]] == [("requests", 9)]
 
+    assert "lb1" in watchkeeper(tmp_path, *arguments, "--since", "2h")[1]
+    [recent] = watchkeeper(tmp_path, *arguments, "--since", "30min")[1].splitlines()
+    assert "Not observed" in recent  # it began earlier, but has lasted until now
+
     path.write_bytes(b"not a database" * 1000)
     code, out, err = watchkeeper(tmp_path, *arguments)
     assert (code, out) == (0, "no incidents are known, and the journal has no changes\n")

@@ -61,9 +61,23 @@ class History(NamedTuple):
     metavar="DURATION",
     help="Watch the cluster for this long first (default: do not watch).",
 )
+@click.option(
+    "--since",
+    "period_s",
+    type=DurationRange(),
+    metavar="DURATION",
+    help="Show only what began or still lasted within this time, such as 12h (default: all).",
+)
 @EVIDENCE_OPTION
 @with_common_options
-def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float | None, with_quotes: bool) -> None:
+def timeline(
+    as_json: bool,
+    as_markdown: bool,
+    with_events: bool,
+    seconds: float | None,
+    period_s: float | None,
+    with_quotes: bool,
+) -> None:
     """Show what happened: each incident with its cause and impact, and each change.
 
     Incidents come from the recording, and from what the servers remember. Changes come from the journal, and
@@ -74,6 +88,8 @@ def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float
     file = get_settings().read_cluster_file()
     state_dir = get_settings().state_dir
     rows, changes = read_history(file, state_dir, seconds)
+    if period_s is not None:
+        rows, changes = _keep_recent(History(rows, changes), period_s)
     if as_markdown:
         rows = rows if with_quotes else omit_quotes(rows)
         echo(render_markdown(file.table.name, rows, datetime.now(UTC), DATA_SOURCES_NOTE), nl=False)
@@ -106,6 +122,15 @@ def read_history(file: ClusterFile, state_dir: Path, seconds: float | None = Non
         _warn(journal.omission)
     changes, entries = add_shared_changes(journal.changes, journal.entries, list_shared_changes(shared_runs))
     return History(build_timeline(tracker.incidents, [*tracker.events, *entries]), changes)
+
+
+def _keep_recent(history: History, period_s: float) -> History:
+    """What began or still lasted within this time before now."""
+    now = datetime.now(UTC)
+    rows = tuple(row for row in history.rows if (now - (row.ended_at or now)).total_seconds() <= period_s)
+    run_ids = {action.run_id for row in rows for action in row.actions if action.run_id}
+    changes = (run for run in history.changes if run.run_id in run_ids or (now - run.at).total_seconds() <= period_s)
+    return History(rows, tuple(changes))
 
 
 def format_history(entries: Sequence[HistoryEntry]) -> Iterable[str]:
