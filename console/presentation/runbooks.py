@@ -10,10 +10,11 @@ from console.change.journal.stage_numbers import format_stage_number, get_rolled
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import URL_CONDITION
 from console.change.runbook.dry_run import DryRunStage, combine_impacts, predict_machines
+from console.change.runbook.machine_log import MachineRow, group_package_changes
 from console.change.runbook.machines import MACHINE_SELECTOR, ROLE_BY_SELECTOR
 from console.change.runbook.operator import RunbookEvent, StageTask
 from console.change.runbook.progress import RunbookProgress
-from console.change.runbook.selectors import ALL_NODES_KEYWORD
+from console.change.runbook.selectors import ALL_NODES_KEYWORD, MOVABLE_KEYWORD
 from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.tables import (
     NODES_PARAMETER,
@@ -96,6 +97,23 @@ def present_files(stages: Iterable[DryRunStage]) -> list[Row]:
     return [Row("", f"{', '.join(names)}: {change}", details=lines) for (change, lines), names in targets.items()]
 
 
+def present_hosts(stages: Iterable[DryRunStage]) -> list[Row]:
+    """What a patch would find on each machine, and which ones it would leave out."""
+    return [Row(machine, note) for stage in stages for machine, note in stage.host_notes]
+
+
+def present_machine_results(machines: Sequence[MachineRow]) -> list[Row]:
+    """The rows of the report's table."""
+    return [Row(row.name, "; ".join(f"{column}: {text}" for column, text in row.cells.items())) for row in machines]
+
+
+def present_package_changes(machines: Sequence[MachineRow]) -> list[Row]:
+    return [
+        Row("", f"{change.name} {change.old_text} → {change.new_text} on {', '.join(names)}")
+        for change, names in group_package_changes(machines).items()
+    ]
+
+
 def describe_stage(stage: StageTable) -> str:
     gap = "\n" if "\n" in (stage.question or stage.manual).strip() else " "
     condition = stage.check or stage.wait
@@ -107,6 +125,7 @@ def describe_stage(stage: StageTable) -> str:
         "action": f"{stage.action} {stage.on}".strip(),
         "command": f"on {place}, for at most {limit}: {_format_words(stage.command)}",
         "copy": f"{stage.copy} to {stage.to} on {stage.on}",
+        "download": f"all hosts fetch their updates side by side, for at most {limit}",
         "reboot": f"reboot the host ({stage.reboot}), and wait for it up to {limit}",
         "check": f"check that {clause}",
         "wait": f"wait until {clause}, up to {limit}",
@@ -156,7 +175,7 @@ def present_stages(
             continue
         is_by_machine = stage.each == MACHINE_SELECTOR
         chosen = "" if is_by_machine else fill_placeholders(stage.only, values)  # `present_machines` lists these
-        is_limited = chosen not in ("", ALL_NODES_KEYWORD) and not PLACEHOLDER_PATTERN.search(chosen)
+        is_limited = chosen not in ("", ALL_NODES_KEYWORD, MOVABLE_KEYWORD) and not PLACEHOLDER_PATTERN.search(chosen)
         only = f", only {chosen}" if is_limited else ""
         details = [make_note_row(_fill_in(note, values)) for note in _list_notes(stage)]
         details += results.get(number, ())

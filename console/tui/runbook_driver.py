@@ -77,6 +77,8 @@ class RunbookDriver:
     @property
     def command_output(self) -> str:
         """The end of the output of the current stage's command."""
+        if self.task and self.task.stage.download:
+            return next((event.output for _, event in self.events if event.output), "")
         events = (event.action_event for _, event in self.events if event.action_event)
         return next((event.output for event in events if self.plan and event.run_id == self.change_run_id), "")
 
@@ -198,7 +200,7 @@ class RunbookDriver:
 
     def show_notice(self, event: RunbookEvent) -> None:
         previous = self.events[0][1].action_event if self.events else None
-        if previous and previous.is_minor:
+        if (previous and previous.is_minor) or (event.output and self.events and self.events[0][1].output):
             self.events.popleft()
         self.events.appendleft((datetime.now(UTC), event))
         if event.task is not None:

@@ -12,17 +12,19 @@ UPDATE_COMMANDS = {
         "sh -c 'apt-get update -o APT::Update::Error-Mode=any"
         " && apt-get upgrade -y --with-new-pkgs -o Dpkg::Options::=--force-confold'"
     ),
-    "dnf": "dnf upgrade -y",
-    "yum": "yum update -y",
-    "zypper": "zypper --non-interactive update",
+    "dnf": "dnf upgrade -y --refresh --setopt='*.skip_if_unavailable=False'",
+    "yum": "yum clean expire-cache && yum update -y --setopt='*.skip_if_unavailable=False'",
+    "zypper": "zypper --non-interactive refresh && zypper --non-interactive update",
 }
-"""Each installs new kernels too, asks nothing, keeps edited files, and fails if a repository cannot be read."""
+"""Each reads new lists, installs kernels too, asks nothing, keeps edited files, and fails at an unread repository."""
 CUT_MARK = "[cut] "
 """The supervisor writes it where it has dropped the beginning of a long output."""
 CUT_LINE_NOTE = "(a line of more than 1 MiB is not shown)"
 SYSTEM_SCRIPT = """
 cat /proc/sys/kernel/random/boot_id && echo "$WATCHKEEPER_LAB_NODE" || exit
+grep -qs '^PLATFORM_ID="*platform:al20' /etc/os-release && exit
 for name; do command -v "$name" || true; done"""
+"""Amazon Linux 2023 gets no proposal: it is locked to its release, so only `--releasever` finds its updates."""
 
 
 class HostFact(Fact[CommandHost]):

@@ -12,28 +12,36 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.api import CommandHost, CommandState, Context, Refused, Unclear
-from console.internal_api import Command, find_shell_text
+from console.api import CommandHost, CommandState, Context, Refused, Unclear, Verification
+from console.internal_api import Command, PendingUpdate, find_shell_text
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.node_commands import CommandRunner
-from plugins._shared.host.output import describe_failure
+from plugins._shared.host.output import describe_failure, override_output_limit
 from plugins._shared.host.own_rights import NoRootRights, make_root_runner
-from plugins._shared.host.scripts import load_script
+from plugins._shared.host.programs import KEEPALIVED
+from plugins._shared.host.scripts import format_variables, load_script
 from plugins._shared.host.sudo import DENIAL_PATTERN
+from plugins._shared.host.units import list_named_units
 
 from .facts import HostFact, StateFact
+from .packages import DOWNLOAD_SCRIPT, InstalledPackages, PendingUpdates, RebootNeed
 
 FOLDER_PREFIX = "/var/tmp/watchkeeper-command-"
 START_SCRIPT = load_script(__file__, "start.sh")
-SUPERVISOR_SCRIPT = load_script(__file__, "supervise.sh")
-REMOVE_SCRIPT = 'rm -rf -- "$1"'
-"""It is sent to a shell, because sudo was asked only for that."""
+UNITS_SCRIPT = load_script(__file__, "keep_stopped.sh")
+SUPERVISOR_SCRIPT = UNITS_SCRIPT + load_script(__file__, "supervise.sh")
+REMOVE_SCRIPT = UNITS_SCRIPT + 'name=${1##*/}; release_units; rm -rf -- "$1"'
+"""A supervisor that was killed has not released its units."""
+LOCK_SCRIPT = load_script(__file__, "wait_for_lock.sh")
+ZYPPER_FUNCTION = load_script(__file__, "accept_zypper_codes.sh")
 TEXT_SCRIPT = load_script(__file__, "run_text.sh")
 CHOOSE_SHELL_SCRIPT = 'command -v bash >/dev/null && exec bash --norc -c "$1" bash "$2"; exec sh -c "$1" sh "$2"'
 FOLDER_SCRIPT = 'cd -- "$1" || exit; shift; exec "$@"'
 READ_DEADLINE_S = 10.0
 START_DEADLINE_S = 25.0
+PACKAGES_DEADLINE_S = 120.0
 OUTPUT_BYTES = 4000
+MAX_PACKAGE_LIST_BYTES = 2**21
 
 
 class Commands:
@@ -59,10 +67,16 @@ class Commands:
 
     async def start(self, command: Command) -> None:
         commands = await self._make_changing_runner(command)
-        argv = _add_user(command.user, _add_folder(command.folder, _add_shell(command.argv)))
+        folder = FOLDER_PREFIX + command.id
+        argv = _add_user(command.user, _add_folder(command.folder, _add_shell(command)))
+        is_for_packages = command.installs_packages or command.is_download
+        if is_for_packages and command.user:
+            argv = ("sh", "-c", LOCK_SCRIPT, "sh", folder, *argv)
         if not command.node:  # the local shell sets the locale C, which Ansible refuses
             argv = ("env", f"LC_ALL={os.environ.get('LC_ALL', '')}", *argv)
-        arguments = (SUPERVISOR_SCRIPT, FOLDER_PREFIX + command.id, str(math.ceil(command.timeout_s)), *argv)
+        units = self._list_units() if command.installs_packages and command.user else ()
+        supervisor = format_variables(units=" ".join(units)) + SUPERVISOR_SCRIPT
+        arguments = (supervisor, folder, str(math.ceil(command.timeout_s)), *argv)
         try:
             result = await commands.with_deadline(START_DEADLINE_S).send_change(
                 ("sh", "-c", START_SCRIPT, "sh", *arguments)
@@ -85,6 +99,20 @@ class Commands:
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
         return await self._make_runner(node).read_fact(StateFact(FOLDER_PREFIX + command_id, OUTPUT_BYTES))
 
+    async def read_packages(self, node: str) -> frozenset[str]:
+        with override_output_limit(MAX_PACKAGE_LIST_BYTES):
+            return await self._make_package_runner(node).read_fact(InstalledPackages())
+
+    async def read_updates(self, node: str) -> tuple[PendingUpdate, ...]:
+        installed = await self.read_packages(node)
+        as_root = await make_root_runner(self._make_package_runner(node))
+        with override_output_limit(MAX_PACKAGE_LIST_BYTES):
+            return await as_root.read_fact(PendingUpdates(installed))
+
+    async def ask_reboot_need(self, node: str) -> Verification | None:
+        as_root = await make_root_runner(self._make_package_runner(node))
+        return await as_root.read_fact(RebootNeed())
+
     async def remove_record(self, command: Command) -> None:
         if not command.id.isalnum():  # its plan may come from the database
             raise Refused("the ID of the command is damaged")
@@ -97,6 +125,17 @@ class Commands:
         result = await commands.send_change(("sh", "-c", REMOVE_SCRIPT, "sh", FOLDER_PREFIX + command.id))
         if result.status:
             raise Refused(f"{commands.host_label}: {describe_failure(result)}")
+
+    def _list_units(self) -> list[str]:
+        """Those of all nodes, and of the virtual addresses. The host knows which of them it has, and has stopped."""
+        units = (unit for line in self._context.lines for unit in list_named_units(line))
+        return sorted({*units, *(f"{unit}.service" for unit in KEEPALIVED.unit_patterns)})
+
+    def _make_package_runner(self, node: str) -> CommandRunner:
+        """Raises Refused."""
+        if self._is_lab:
+            raise Refused("a lab has no packages")
+        return self._make_runner(node).with_deadline(PACKAGES_DEADLINE_S)
 
     async def _make_changing_runner(self, command: Command) -> CommandRunner:
         """A runner with the rights of the owner of the command's folder. Raises Refused."""
@@ -121,10 +160,15 @@ class Commands:
         return CommandRunner(shells.on(host), READ_DEADLINE_S, host=host, label=node, node=node)
 
 
-def _add_shell(argv: Sequence[str]) -> Sequence[str]:
-    """The words that run a typed text with the host's bash, or else with its sh; other commands as they are."""
-    text = find_shell_text(argv)
-    return argv if text is None else ("sh", "-c", CHOOSE_SHELL_SCRIPT, "sh", TEXT_SCRIPT, text)
+def _add_shell(command: Command) -> Sequence[str]:
+    """The words that run a typed text with the host's bash, or else with its sh; a list of words as it is."""
+    if command.is_download:
+        return "sh", "-c", DOWNLOAD_SCRIPT
+    text = find_shell_text(command.argv)
+    if text is None:
+        return command.argv
+    script = ZYPPER_FUNCTION + TEXT_SCRIPT if command.installs_packages else TEXT_SCRIPT
+    return "sh", "-c", CHOOSE_SHELL_SCRIPT, "sh", script, text
 
 
 def _add_folder(folder: str, argv: Sequence[str]) -> Sequence[str]:

@@ -1,5 +1,5 @@
 # Runs a command without a terminal and without input, and keeps its result and the end of its output in a folder.
-# Arguments: the folder, the time limit in seconds, and the command.
+# Arguments: the folder, the time limit in seconds, and the command. It follows keep_stopped.sh.
 #
 # At the time limit, the result is stored only when all processes of the command have ended. A process can leave its
 # parent and its session, so it is also found by three marks that it inherits: a variable, the limit for file locks,
@@ -76,6 +76,7 @@ fi
 store pid $$ || exit
 
 {
+  keep_units_stopped 2>&1 || set -- sh -c 'echo "Not run, because the stopped units could start meanwhile"; exit 1'
   # shellcheck disable=SC3045
   ulimit -S -x "$lock_limit" || ulimit -S -w "$lock_limit"
   read_clock
@@ -98,6 +99,7 @@ store pid $$ || exit
     result=$?
     [ $result = 0 ] || end_processes true
   fi
+  release_units
   # A daemon that it has started may keep the pipe open, so the last lines get only a moment.
   for _ in 1 2 3 4 5 6 7 8 9 10; do [ -e "$folder/drained" ] || sleep 0.2; done
   store result $result

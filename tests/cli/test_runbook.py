@@ -89,9 +89,9 @@ def test_bundled_and_user_runbooks_are_listed(tmp_path: Path, folder: Path) -> N
 
 def test_a_runbook_is_shown_with_its_purpose_and_limits(tmp_path: Path) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "rolling-patch")
-    assert "  will not: patch the load balancers" in out
-    assert "  4: application servers, one at a time: for each app server\n" in out
-    assert "\n    4.1: stop the node\n" in out
+    assert "  will not: patch spare nodes" in out
+    assert "  5: application servers, one at a time: for each app server\n" in out
+    assert "\n    5.1: stop the node\n" in out
 
 
 def test_the_downtime_and_each_rollback_are_shown(tmp_path: Path) -> None:
@@ -135,12 +135,13 @@ def test_a_complete_run_is_in_the_journal(tmp_path: Path, folder: Path, memory: 
         ("check", ""),  # that the server had too few requests to be measured
         ("finished", ""),
     ]
-    _, told, _ = watchkeeper(tmp_path, "runbook", "report", moments[0]["runbook_run"])
+    _, told, _ = watchkeeper(tmp_path, "runbook", "report", moments[0]["runbook_run"], "--details")
     lines = told.splitlines()
     assert lines[0] == "# Weights"
     assert any(line.startswith("- outcome: **done**") and "Not measured" in line for line in lines)
     assert "- parameters: weight = 50" in lines
     assert [line for line in lines if line.startswith("## ")] == [
+        "## Machines",
         "## 1 all is well",
         "## 2 less for one",
         "## Journal",
@@ -286,7 +287,9 @@ def test_a_report_is_one_html_file_and_its_screens_are_separate_files(
     words = ("--reason", "a <b>test</b>", "--confirm", "runbooks", "--cluster", memory, "--json")
     _, out, _ = watchkeeper(tmp_path, "runbook", "run", "words", *words)
     run = json.loads(out.splitlines()[0])["runbook_run"]
-    code, page, err = watchkeeper(tmp_path, "runbook", "report", run, "--html", "--svg", str(tmp_path / "svg"))
+    code, page, err = watchkeeper(
+        tmp_path, "runbook", "report", run, "--details", "--html", "--svg", str(tmp_path / "svg")
+    )
     assert code == 0
     assert page.startswith("<!DOCTYPE html>")
     assert "a &lt;b&gt;test&lt;/b&gt;" in page
@@ -296,7 +299,7 @@ def test_a_report_is_one_html_file_and_its_screens_are_separate_files(
         f"wrote {tmp_path / 'svg' / name}" for name in screens
     ]
     assert page.count("<figure") == len(screens)
-    assert watchkeeper(tmp_path, "runbook", "report", run, "--html")[1] == page, (
+    assert watchkeeper(tmp_path, "runbook", "report", run, "--details", "--html")[1] == page, (
         "the report is the same at any later time"
     )
 

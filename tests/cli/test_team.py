@@ -35,7 +35,7 @@ def test_a_runbook_is_listed_reported_and_rolled_back_after_a_confirmation(tmp_p
     code, out, err = call(tmp_path, "runbook", "resume")
     assert (code, out, f"`watchkeeper runbook resume {run}` takes it over" in err) == (0, "", True)
     assert "ann  stop app1  done  a test" in call(tmp_path, "journal", "team")[1]
-    report = call(tmp_path, "runbook", "report", run)[1]
+    report = call(tmp_path, "runbook", "report", run, "--details")[1]
     assert all(text in report for text in ("stopped by: ann@", "systemctl stop app1", "read from the replica set"))
     assert f"Use `watchkeeper runbook resume {run}`" in call(tmp_path, "journal", "resume", run)[2]
     command = ("runbook", "resume", run, "--roll-back", "--confirm", CLUSTER)

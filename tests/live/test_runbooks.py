@@ -102,7 +102,7 @@ def test_a_killed_runbook_can_be_resumed_to_the_same_result(shell: Books) -> Non
     assert {node["name"] for node in shell.status()["nodes"] if node["name"].startswith("db")} >= {"db1", "db2", "db3"}
     assert shell("journal", "unfinished")[1] == ""
     assert shell("runbook", "resume")[1] == ""
-    assert ": Resize db" in shell("runbook", "report", run)[1], "the resumed change is in the report"
+    assert ": Resize db" in shell("runbook", "report", run, "--details")[1], "the resumed change is in the report"
     assert (shell.failed_requests(), shell.traffic()["lost"]) == (failed, 0)
 
 

@@ -7,10 +7,12 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import events
+from console.change.runbook.operator import Answer
+from console.cluster.snapshot.packages import PendingUpdate, UpdatedPart, UpdateState
 from console.session import Session
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets.table import Table
-from tests.change.runbook.commands import make_local_port
+from tests.change.runbook.commands import make_local_port, simulate_hosts
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE, list_leftovers, open_site, power_on
 from tests.change.sharing.colleagues import CLUSTER, open_console
 from tests.screens.approved import Gallery
@@ -29,6 +31,7 @@ pytestmark = [
 SCREENS = [
     *(f"flow-machine-patch-{picture}" for picture in ("plan", "reboot", "result")),
     *(f"flow-demo-patch-{picture}" for picture in ("plan", "result")),
+    *(f"flow-updates-{picture}" for picture in ("plan", "download", "result")),
 ]
 
 
@@ -90,6 +93,26 @@ async def test_the_demo_runs_a_harmless_command(
         records = list(driver.app.feed.session.journal.read_records())
     outputs = [record.event.output for record in records if isinstance(record.event, events.StepVerified)]
     assert "0 packages upgraded, because this is a lab" in outputs
+
+
+async def test_the_updates_are_counted_downloaded_and_named(
+    as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts = simulate_hosts(monkeypatch)
+    kernel = PendingUpdate(name="kernel-core", part=UpdatedPart.KERNEL)
+    hosts.offer("pw2", PendingUpdate(name="php", state=UpdateState.HELD))
+    hosts.offer("pw3", kernel, PendingUpdate(name="openssl"))
+    hosts.work = lambda command: 100 if command is hosts.started[0] else 0
+    async with open_form(tmp_path, monkeypatch, lambda: open_site(tmp_path)) as driver:
+        await driver.see("type shop")
+        await compare(driver, as_approved, "flow-updates-plan")
+        await driver.press("enter", *"shop", "enter")
+        await wait_for_question(driver, "download the updates")
+        await compare(driver, as_approved, "flow-updates-download")
+        runbook = driver.app.navigator.runbook_driver
+        runbook.submit_answer(runbook.question, Answer(choice="again"))
+        await driver.see("Report: watchkeeper")
+        await compare(driver, as_approved, "flow-updates-result")
 
 
 async def wait_for_question(driver: Driver, stage: str) -> None:

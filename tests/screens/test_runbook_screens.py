@@ -58,8 +58,8 @@ WAITED_FOR = replace(
         ),
     ),
 )
-FIRST = ("1", "2", "3", *(f"4/app1/{number}" for number in range(1, 7)))
-TARGETS = {"4": ("app1", "app2", "app3")}
+FIRST = ("1", "2", "3", "4", *(f"5/app1/{number}" for number in range(1, 7)))
+TARGETS = {"5": ("app1", "app2", "app3")}
 EVERY_WAY: tuple[OperatorChoice, ...] = ("again", *DEFAULT_CHOICES, "unwind")
 
 
@@ -111,8 +111,8 @@ def running(session: StillSession) -> dict[str, Any]:
     plan = drained("app2", session)
     told: list[Told] = [
         *gone_through(run, *FIRST),
-        (0.0, at(run, "4/app2/1", "stage")),
-        (0.0, RunbookEvent(kind="plan", task=task(run, "4/app2/1"), plan=plan, message=plan.title)),
+        (0.0, at(run, "5/app2/1", "stage")),
+        (0.0, RunbookEvent(kind="plan", task=task(run, "5/app2/1"), plan=plan, message=plan.title)),
     ]
     for second, (kind, step, says) in enumerate(
         (
@@ -123,7 +123,7 @@ def running(session: StillSession) -> dict[str, Any]:
         21,
     ):
         event = Event(at=AT.replace(second=second), run_id="0123abcd", kind=kind, step=step, message=says)
-        told.append((1.0, RunbookEvent(kind="event", task=task(run, "4/app2/1"), action_event=event)))
+        told.append((1.0, RunbookEvent(kind="event", task=task(run, "5/app2/1"), action_event=event)))
     return {"progress": run, "told": told}
 
 
@@ -131,8 +131,8 @@ def asked(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS)
     plan = session.make_plan("drain", "app2")
     shown = ShownPlan(session, lambda: session.make_plan("drain", "app2"), plan)
-    here = task(run, "4/app2/1")
-    told = [*gone_through(run, *FIRST), (0.0, at(run, "4/app2/1", "stage"))]
+    here = task(run, "5/app2/1")
+    told = [*gone_through(run, *FIRST), (0.0, at(run, "5/app2/1", "stage"))]
     return {
         "progress": run,
         "told": told,
@@ -143,20 +143,20 @@ def asked(session: StillSession) -> dict[str, Any]:
 
 
 def restarting(session: StillSession) -> dict[str, Any]:
-    run = progress("rolling-restart", targets={**TARGETS, "5": ("db2", "db3", "db1")})
+    run = progress("rolling-restart", targets={"4": TARGETS["5"], "5": ("db2", "db3", "db1")})
     here = task(run, "5/db2/1")
     plan = session.make_plan("restart", "db2")
-    done = ("1", "2", "3", *(f"4/{server}/{number}" for server in TARGETS["4"] for number in (1, 2)))
+    done = ("1", "2", "3", *(f"4/{server}/{number}" for server in TARGETS["5"] for number in (1, 2)))
     asks = StageQuestion(kind="plan", task=here, message=plan.title, plan=plan, choices=EVERY_WAY)
     return {"progress": run, "told": [*gone_through(run, *done), (0.0, at(run, here.key, "stage"))], "asks": asks}
 
 
 def unwinding(session: StillSession) -> dict[str, Any]:
     run = progress(
-        targets=TARGETS, is_rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
+        targets=TARGETS, is_rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/6/db2/1/db2"), "done")
     )
     stage = StageTable(name="ready", action="ready", on="app1")
-    here = StageTask(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
+    here = StageTask(key="back/5/app1/1/app1", stage=stage, target="app1", values={})
     plan = session.make_plan("ready", "app1")
     says = "rolling back completed changes, newest first"
     told: list[Told] = [
@@ -184,31 +184,31 @@ def identify_hosts(snapshot: Snapshot) -> Snapshot:
 
 def patching(session: StillSession) -> dict[str, Any]:
     changed = {"db2": session.snapshot.at - timedelta(minutes=12)}
-    run = progress(targets={**TARGETS, "5": ("db2", "db3", "db1")}, changed_at_by_target=changed)
-    here = task(run, "5/db2/2")
+    run = progress(targets={**TARGETS, "6": ("db2", "db3", "db1")}, changed_at_by_target=changed)
+    here = task(run, "6/db2/2")
     asks = StageQuestion(
         kind="manual",
         task=here,
         message=here.fill_placeholders(here.stage.manual),
         choices=(*DEFAULT_CHOICES, "unwind"),
     )
-    done = (*FIRST[:3], "5/db2/1")
-    return {"progress": run, "told": [*gone_through(run, *done), (0.0, at(run, "5/db2/2", "stage"))], "asks": asks}
+    done = (*FIRST[:4], "6/db2/1")
+    return {"progress": run, "told": [*gone_through(run, *done), (0.0, at(run, "6/db2/2", "stage"))], "asks": asks}
 
 
 def paused(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS)
-    told = [*gone_through(run, *FIRST), (0.0, at(run, "4/app2/1", "paused", "paused before 'stop app2'"))]
+    told = [*gone_through(run, *FIRST), (0.0, at(run, "5/app2/1", "paused", "paused before 'stop app2'"))]
     return {"progress": run, "told": told, "paused": True}
 
 
 def problem(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS)
-    here = task(run, "4/app2/1")
+    here = task(run, "5/app2/1")
     differs = ("db1 was PRIMARY, is DOWN",)
     summary = "the cluster has changed since the previous stage: "
     says = f"{here.title}: {summary}{differs[0]}"
-    told = [*gone_through(run, *FIRST), (10.0, at(run, "4/app2/1", "problem", says))]
+    told = [*gone_through(run, *FIRST), (10.0, at(run, "5/app2/1", "problem", says))]
     asks = StageQuestion(
         kind="problem", task=here, message=says, problem=summary, regressions=differs, choices=EVERY_WAY
     )
@@ -216,10 +216,10 @@ def problem(session: StillSession) -> dict[str, Any]:
 
 
 def resumed(session: StillSession) -> dict[str, Any]:
-    run = progress(targets=TARGETS, stage_outcomes=dict.fromkeys(FIRST, "done"), current_stage="4/app2/1")
+    run = progress(targets=TARGETS, stage_outcomes=dict.fromkeys(FIRST, "done"), current_stage="5/app2/1")
     again = "Stop app1 (stage 4.1 for app1) is no longer in effect: app1 is in drain. The stage is repeated"
-    del run.stage_outcomes["4/app1/1"]
-    told: list[Told] = [(0.0, RunbookEvent(kind="check", message=again)), (0.0, at(run, "4/app1/1", "stage"))]
+    del run.stage_outcomes["5/app1/1"]
+    told: list[Told] = [(0.0, RunbookEvent(kind="check", message=again)), (0.0, at(run, "5/app1/1", "stage"))]
     return {"progress": run, "told": told}
 
 

@@ -49,7 +49,7 @@ async def test_screen(as_approved: Gallery, tmp_path: Path, name: str) -> None:
     await as_approved(make_bobs_console(tmp_path), name, go_to_screen)
 
 
-@pytest.mark.parametrize(("key", "stage"), [("enter", "4/app1/2"), ("b", "back/4/app1/1/app1")])
+@pytest.mark.parametrize(("key", "stage"), [("enter", "5/app1/2"), ("b", "back/5/app1/1/app1")])
 async def test_the_runbook_continues_with_a_question(tmp_path: Path, key: str, stage: str) -> None:
     await stop_patch(tmp_path)
     async with drive(app := make_bobs_console(tmp_path), (80, 24)) as pilot:

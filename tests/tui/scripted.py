@@ -146,10 +146,10 @@ def earlier_runs(cluster: str) -> FixedJournal:
         (0, drill, "runbook.finished", {"outcome": "done"}),
         (60, patch, "runbook.began", _begun(patch[1])),
     ]
-    told.append((0, patch, "runbook.targets", {"stage": "4", "targets": ["app1", "app2", "app3"]}))
-    for key in ("1", "2", "3", *(f"4/app1/{number}" for number in range(1, 7))):
+    told.append((0, patch, "runbook.targets", {"stage": "5", "targets": ["app1", "app2", "app3"]}))
+    for key in ("1", "2", "3", "4", *(f"5/app1/{number}" for number in range(1, 7))):
         told += _stage(patch, key, 4.0)
-    told.append((0, patch, "runbook.reached", {"stage": "4/app2/1"}))
+    told.append((0, patch, "runbook.reached", {"stage": "5/app2/1"}))
     told.append((20, patch, "runbook.finished", {"outcome": "stopped"}))
     records, at = [], AT
     for seq, (after_s, (id, _), kind, detail) in enumerate(told, 1):

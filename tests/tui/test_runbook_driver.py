@@ -493,7 +493,7 @@ async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
         await pilot.pause()
         await yes(pilot, console)
         assert console.navigator.runbook_driver.question is not None
-        assert console.navigator.runbook_driver.question.task.key == "4/app1/2"
+        assert console.navigator.runbook_driver.question.task.key == "5/app1/2"
         await pilot.press("ctrl+e")
         events = pilot.read("text").partition("EVENTS, NEWEST FIRST")[2].partition("COMMAND TO RESUME")[0]
         assert "● proved   step 2" in events

@@ -359,6 +359,10 @@ class ChangeStarted(StageEvent, tag="runbook.started"):
     target: str = ""
     run_id: str = field(name="run", default="")
     is_new_run: bool = False
+    machine: str | None = None
+    """Only if it has another name than the target."""
+    is_temporary: bool | None = None
+    """The target is out of service only while the change runs. Version 0.8.0 has not stored this."""
     reversal: StoredReversal | None = field(name="way_back", default=None)
 
 
@@ -410,6 +414,53 @@ class StageMeasured(StageEvent, tag="runbook.measured"): ...
 
 
 class OutsideChangeNoticed(StageEvent, tag="runbook.noticed"): ...
+
+
+class DownloadStarted(StageEvent, tag="runbook.download"): ...
+
+
+class MachineEvent(StageEvent):
+    """A part of the row that a machine has in the result of its run."""
+
+    machine: str = ""
+
+
+class MachineOmitted(MachineEvent, tag="runbook.machine_omitted"):
+    """A patch does not visit it. The message says why, unless it needs no visit."""
+
+    is_up_to_date: bool | None = None
+
+
+class MachineChanged(MachineEvent, tag="runbook.machine_changed"):
+    files: tuple[str, ...] = ()
+
+
+class PackagesListed(MachineEvent, tag="runbook.packages_listed"):
+    """A stage may change packages now. The message says why they cannot be listed."""
+
+    packages: str | None = None
+    """Only once for each machine; see package_lists.py."""
+
+
+class PackagesCompared(MachineEvent, tag="runbook.packages_compared"):
+    """The differences from the previous comparison, each as `name version`. The message says why they are unknown."""
+
+    added: tuple[str, ...] = ()
+    removed: tuple[str, ...] = ()
+
+
+class UpdatesRead(MachineEvent, tag="runbook.updates_read"):
+    """The names of the updates that it still lacks. The message says why they are unknown."""
+
+    pending: tuple[str, ...] = ()
+    held: tuple[str, ...] = ()
+
+
+class RebootJudged(MachineEvent, tag="runbook.reboot_judged"):
+    has_rebooted: bool = False
+    has_failed: bool = False
+    """It is not known to run its newest kernel after the reboot."""
+    is_due: bool = False
 
 
 class RunbookPaused(StageEvent, tag="runbook.paused"): ...

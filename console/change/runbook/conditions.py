@@ -242,6 +242,7 @@ CONDITIONS: Mapping[str, Condition] = {
     "an app server may be lost": _check_server_redundancy,
 }
 """By the name that runbooks use; the last two are the older names of `one … can fail`."""
+HOST_ANSWERS_CONDITION = "the host answers"
 HOST_REBOOTED_CONDITION = "the host was rebooted"
 NEW_FILES_CONDITION = "its files have a new certificate"
 NEW_CERTIFICATE_CONDITION = "it serves a new certificate"
@@ -253,7 +254,7 @@ CERTIFICATE_CONDITIONS: Mapping[str, TargetCondition] = {
 UNPREDICTABLE_CONDITIONS = (IDLE_CONDITION, *CERTIFICATE_CONDITIONS)
 """They hold only after manual work, so a dry run cannot test them."""
 TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
-    "the host answers": _check_host,
+    HOST_ANSWERS_CONDITION: _check_host,
     HOST_REBOOTED_CONDITION: _check_rebooted,
     "the machine is out of service": lambda snapshot, target, boot_id: check_out_of_service(snapshot, target),
     "the console cannot restart it": check_restart_is_impossible,

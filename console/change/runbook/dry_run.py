@@ -6,6 +6,7 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
+from console.base.values.text import join_names
 from console.change.actions.balancers.handover import gives_up_address
 from console.change.actions.nodes.run_command import describe_work
 from console.change.journal.record import format_user_at_host
@@ -35,6 +36,7 @@ from console.change.runbook.deployment import (
 from console.change.runbook.downtime import list_stages_of_ended_downtime
 from console.change.runbook.format import Runbook
 from console.change.runbook.operator import StageTask, expand_tasks
+from console.change.runbook.patch_hosts import OTHER_COMMAND_REASON, explain_needless_patch, predict_patch
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.reboots import (
     describe_reboot_risks,
@@ -91,6 +93,8 @@ class DryRunStage(Immutable, kw_only=True):
     leaves_takeover: bool = False
     """After it, a member has a higher priority than the Primary, and has not taken over yet."""
     command: ShownCommand | None = None
+    host_notes: tuple[tuple[str, str], ...] = ()
+    """For a download: each machine of the site with its updates, or with the reason why it is left out."""
     questions: tuple[Question, ...] = ()
     """What it depends on, beside the inspections of its plan."""
     further_keys: tuple[str, ...] = ()
@@ -274,7 +278,9 @@ def _predict_with_copies(
     """Like `_predict_with_reboot`, with what the files of a target mean for its first stage."""
     hosts = (each for copy in list_early_copies(runbook, task) for each in list_host_questions(copy, snapshot))
     questions = (*hosts, *list_first_questions(runbook, task, snapshot, progress))
-    if reason := explain_needless_deployment(runbook, task, snapshot, progress):
+    if reason := explain_needless_patch(task, progress) or explain_needless_deployment(
+        runbook, task, snapshot, progress
+    ):
         omitted = DryRunStage(key=task.key, title=task.title, status="left out", message=reason, questions=questions)
         yield replace(omitted, further_keys=tuple(each.key for each in list_target_tasks(runbook, task)[1:])), snapshot
         return
@@ -314,7 +320,9 @@ def _predict_with_reboot(
     refusal = find_reboot_refusal(snapshot, nodes) or find_copy_refusal(runbook, task, snapshot, progress)
     risks = describe_reboot_risks(snapshot, nodes)
     for result, after in _predict_task(task, snapshot, planner, progress):
-        if refusal and result.status != "refused":
+        if task.stage.download and result.status != "left out":
+            yield _predict_download(runbook, task, snapshot), after
+        elif refusal and result.status != "refused":
             yield replace(result, status="refused", message=refusal), after
         elif nodes and task.stage.reboot and result.plan:
             risks = f"{warn_of_own_reboot(snapshot, nodes)} {describe_unchecked_tests(snapshot, nodes)}".strip()
@@ -323,6 +331,26 @@ def _predict_with_reboot(
             yield replace(result, message=f"{risks}\n{result.message}", reboot_risks=risks), after
         else:
             yield result, after
+
+
+def _predict_download(runbook: Runbook, task: StageTask, snapshot: Snapshot) -> DryRunStage:
+    """The lists of the hosts may be old, so the later stages are planned also for one without updates."""
+    outlook = predict_patch(runbook, task.values, task.fill_placeholders(task.stage.download), snapshot)
+    result = DryRunStage(
+        key=task.key,
+        title=task.title,
+        status="left out",
+        message=OTHER_COMMAND_REASON,
+        host_notes=outlook.notes,
+        reboot_risks=outlook.warning or "",
+        questions=outlook.questions,
+    )
+    if outlook.refusal:
+        return replace(result, status="refused", message=outlook.refusal)
+    if outlook.downloading_machines:
+        work = f"refreshes the package lists and downloads, as root on {join_names(outlook.downloading_machines)}"
+        return replace(result, status="ok", message=work)
+    return result
 
 
 def _list_remaining(done: Iterable[Plan], before: Snapshot, now: Snapshot) -> tuple[str, ...]:

@@ -75,4 +75,6 @@ class RunbookEnding:
         missed = describe_missed_targets(progress, self._context.session.snapshot)
         files = list_differing_files(progress, self._context.session.snapshot)
         reasons = tuple(filter(None, (skipped, missed, *files, *self._trials.describe_doubts().values())))
+        reasons += tuple(progress.machines.list_doubts())
+        notes += tuple(progress.machines.list_notes())
         return RunbookResult(outcome=Outcome.INCOMPLETE if reasons else Outcome.DONE, reasons=reasons, notes=notes)

@@ -193,7 +193,7 @@ def _read_stage_durations(
             position = find_stage_position(runs[id], event.stage)
             if at and position and event.outcome == "done":
                 durations[_identify_stage(position)].append((record.at - at).total_seconds())
-        elif not isinstance(event, events.ChangeStarted):
+        elif not isinstance(event, events.ChangeStarted | events.DownloadStarted | events.MachineEvent):
             # A stage that was paused, stopped or resumed gives no useful duration.
             reached = {stage: at for stage, at in reached.items() if stage[0] != id}
     return durations, counts

@@ -6,6 +6,7 @@ from pathlib import Path
 from console.base.values.text import format_name_suggestion
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
+from console.change.runbook.own_machine import find_own_machine
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Node, Snapshot
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, RUNBOOK_SUFFIXES, find_runbooks
@@ -37,6 +38,8 @@ def adapt_to_unmanaged_balancer(runbook: Runbook) -> Runbook:
 def adapt_to_site(runbook: Runbook, snapshot: Snapshot) -> Runbook:
     """The form of a runbook for this cluster."""
     runbook = adapt_to_machines(runbook, snapshot.nodes)
+    if find_own_machine(snapshot):  # only this form can leave one machine to the end, whatever its role
+        runbook = _find_form(runbook, BY_MACHINE_DIR)
     return adapt_to_unmanaged_balancer(runbook) if snapshot.unmanaged_balancer else runbook
 
 

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from console.base.values.text import join_names
 from console.change.actions.nodes import service
 from console.change.operations.nodes.machine_use import list_nodes_in_service
+from console.change.runbook.own_machine import find_own_machine
 from console.change.values.plan import Check
 from console.cluster.replication.successors import find_preferred_member
 from console.cluster.snapshot import Snapshot
@@ -24,16 +25,20 @@ ROLE_BY_SELECTOR = {"its app servers": "app", "its balancers": "balancer", "its 
 
 
 def list_machine_names(snapshot: Snapshot) -> tuple[str, ...]:
-    """Those with a node in use, in the order with the fewest elections, and then the fewest moves of an address."""
+    """Those with a node in use, in the order with the fewest elections, and then the fewest moves of an address.
+
+    The machine of this console is the last one in any case.
+    """
+    own_machine = find_own_machine(snapshot)
     primary = snapshot.replica_set.primary
     preferred = find_preferred_member(snapshot.replica_set)
     holders = {b.name for b in snapshot.balancers if b.failover and b.failover.held_addresses}
 
-    def rank(machine: str) -> tuple[bool, bool, bool]:
+    def rank(machine: str) -> tuple[bool, ...]:
         nodes = list_used_nodes(snapshot, machine)
         has_primary = primary is not None and primary.name in nodes
         takes_over = preferred is not None and preferred.name in nodes
-        return has_primary, not takes_over, not holders.isdisjoint(nodes)
+        return machine == own_machine, has_primary, not takes_over, not holders.isdisjoint(nodes)
 
     names = (machine.name for machine in list_machines(snapshot.nodes))
     return tuple(sorted((name for name in names if list_used_nodes(snapshot, name)), key=rank))

@@ -10,7 +10,7 @@ from console.change.runbook.report_model import ChangeSection, ReportLine, RunRe
 def render_markdown(report: RunReport) -> str:
     """Render the document; the same report gives the same text."""
     stages = (block for stage in report.stages for block in _render_stage(stage))
-    return join_blocks([*_render_header(report), *stages, *_render_footer(report)])
+    return join_blocks([*_render_header(report), *_render_machines(report), *stages, *_render_footer(report)])
 
 
 def _render_header(report: RunReport) -> Iterator[str]:
@@ -18,6 +18,12 @@ def _render_header(report: RunReport) -> Iterator[str]:
     details = [f"{label}: {escape(text)}" for label, text in report.facts]
     message = escape(f": {report.end_message}") if report.end_message else ""
     yield format_list([*details, f"outcome: **{escape(report.outcome)}**{message}"])
+
+
+def _render_machines(report: RunReport) -> Iterator[str]:
+    for table in report.list_tables():
+        yield format_heading(2, table.heading)
+        yield format_table(table.titles, ([escape(cell) for cell in row] for row in table.rows))
 
 
 def _render_stage(stage: StageReport) -> Iterator[str]:

@@ -49,6 +49,7 @@ RunbookEventKind = Literal[
     "plan",
     "event",
     "check",
+    "output",
     "done",
     "skipped",
     "left out",
@@ -161,11 +162,11 @@ class StageTask(Immutable, kw_only=True):
 
     def _make_command_parameters(self) -> dict[str, ParameterValue]:
         stage = self.stage
-        kind = "read" if stage.read_only else "change"
+        kinds = {"reboot": stage.reboot, "read": stage.read_only, "packages": stage.packages}
         rollback = stage.rollback
         return {
             "command": shlex.join(self.argv),
-            "kind": "reboot" if stage.reboot else kind,
+            "kind": next((kind for kind, applies in kinds.items() if applies), "change"),
             "place": "console" if stage.on == CONSOLE_PLACE else "host",
             "user": stage.command_user,
             "folder": self.fill_placeholders(stage.folder),
@@ -215,6 +216,8 @@ class RunbookEvent(Immutable, kw_only=True):
     plan: Plan | None = None
     action_event: Event | None = None
     check: Check | None = None
+    output: str = ""
+    """The newest lines of a download. They are never stored."""
 
 
 class StageQuestion(Immutable, kw_only=True):

@@ -11,7 +11,9 @@ from console.base.values.text import format_name_suggestion
 from console.change.runbook.error import RunbookError
 from console.change.runbook.selectors import (
     ALL_NODES_KEYWORD,
+    MOVABLE_KEYWORD,
     NO_NODES_KEYWORD,
+    NODE_LIST_KEYWORDS,
     SELECTOR_BY_NODE_LIST_TYPE,
     SELECTOR_BY_PARAMETER_TYPE,
     split_names,
@@ -139,8 +141,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     def complete_node_names(self, value: ParameterValue, layout: Layout) -> ParameterValue:
         """The value with the full name of each node in it. Raises RunbookError for an ambiguous one."""
-        is_keyword = self.type in SELECTOR_BY_NODE_LIST_TYPE and value in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD)
-        if is_keyword or self.type not in {*SELECTOR_BY_PARAMETER_TYPE, *SELECTOR_BY_NODE_LIST_TYPE}:
+        if self._is_keyword(value) or self.type not in {*SELECTOR_BY_PARAMETER_TYPE, *SELECTOR_BY_NODE_LIST_TYPE}:
             return value
         role = ROLE_BY_TYPE.get(self.type, "")
         try:
@@ -153,7 +154,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     def check_node_name(self, raw: ParameterValue, snapshot: Snapshot) -> None:
         """Check that each named node exists. Raises RunbookError with the nearest name."""
         is_list = self.type in SELECTOR_BY_NODE_LIST_TYPE
-        if is_list and raw not in (ALL_NODES_KEYWORD, NO_NODES_KEYWORD):
+        if is_list and not self._is_keyword(raw):
             named = split_names(str(raw))
         else:
             named = (str(raw),) if self.type in SELECTOR_BY_PARAMETER_TYPE else ()
@@ -169,9 +170,14 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
                 names = ", ".join(known) or "none"
                 raise ParameterError(f"--param {self.name}", f"no {kind} '{name}'; {hint}there are: {names}")
 
+    def _is_keyword(self, value: ParameterValue) -> bool:
+        keywords = NODE_LIST_KEYWORDS if self.type == "balancers" else (ALL_NODES_KEYWORD, NO_NODES_KEYWORD)
+        return self.type in SELECTOR_BY_NODE_LIST_TYPE and value in keywords
+
     def suggest_node(self, snapshot: Snapshot) -> ParameterValue | None:
         """The first possible node; None if there is none, or if the value can be left out."""
-        return None if self.default in ("", NO_NODES_KEYWORD) else next(iter(self.list_nodes(snapshot)), None)
+        is_optional = self.default in ("", NO_NODES_KEYWORD, MOVABLE_KEYWORD)
+        return None if is_optional else next(iter(self.list_nodes(snapshot)), None)
 
     def list_nodes(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Possible nodes; empty for other types."""

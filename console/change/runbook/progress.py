@@ -21,6 +21,7 @@ from console.change.planning.registry import find_action
 from console.change.runbook.conditions import RESTARTED_CONDITION
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
+from console.change.runbook.machine_log import MachineLog
 from console.change.runbook.stage_keys import find_stage_position, get_stage_title, list_stage_positions
 from console.change.runbook.tables import WORK_KINDS, fill_placeholders
 from console.change.runbook.typed_commands import quote_stored_commands
@@ -95,6 +96,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """The servers that have failed their trial, each with the key of the stage that had returned it."""
     state_by_machine: Mapping[str, str] = msgspec.field(default_factory=dict)
     """What was true of each machine when a rollback has last ended or stopped."""
+    machines: MachineLog = msgspec.field(default_factory=MachineLog)
     drill_summaries: list[str] = msgspec.field(default_factory=list)
     """The results of the stages with `measure`."""
     outcome: str = ""
@@ -131,6 +133,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
 
     def apply(self, event: events.RunbookJournalEvent, at: datetime) -> None:
         """Update the progress from one event, when it is written or read."""
+        self.machines.apply(event, at)
         match event:
             case events.StageMeasured():
                 self.drill_summaries.append(event.message or "")

@@ -3,14 +3,16 @@
 All texts are safe for a terminal; other formats must escape them.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 import msgspec
+from msgspec.structs import replace
 
 from console.base.values.duration import format_measured_duration
 from console.base.values.immutable import Immutable
 from console.change.journal.stage_numbers import describe_stage_key, format_stage_number, get_rolled_back_key
+from console.change.runbook.machine_log import COLUMNS, MachineRow, group_package_changes
 from console.change.runbook.measurements import ClusterState, describe_requests
 from console.change.values.client_impact import find_primary_change
 from console.change.values.plan import Check
@@ -90,6 +92,14 @@ class ReportFigure(Immutable, kw_only=True):
     record_seq: int
 
 
+class ReportTable(Immutable):
+    """A table of texts below a heading."""
+
+    heading: str
+    titles: Sequence[str]
+    rows: Sequence[Sequence[str]]
+
+
 class RunReport(Immutable, kw_only=True):
     """The report of the whole run."""
 
@@ -99,12 +109,31 @@ class RunReport(Immutable, kw_only=True):
     """For the top of the report, as label and text."""
     outcome: str
     end_message: str
+    machines: tuple[MachineRow, ...] = ()
     stages: tuple[StageReport, ...]
     figures: tuple[ReportFigure, ...]
     first_record: ReportLine
     last_record: ReportLine
     corrupt_record_numbers: tuple[int, ...]
     is_from_shared_records: bool = False
+
+    def omit_details(self) -> RunReport:
+        """The page for a ticket: without the stages, and with only the first and the last screenshot."""
+        return replace(self, stages=(), figures=(*self.figures[:1], *self.figures[1:][-1:]))
+
+    def list_tables(self) -> list[ReportTable]:
+        """One row for each machine, and one for each changed package; a table without rows is left out."""
+        columns = [column for column in COLUMNS if any(column in machine.cells for machine in self.machines)]
+        machines = [(row.name, *(row.cells.get(column, "-") for column in columns)) for row in self.machines]
+        packages = [
+            (change.name, change.old_text, change.new_text, ", ".join(names))
+            for change, names in group_package_changes(self.machines).items()
+        ]
+        tables = (
+            ReportTable("Machines", ("machine", *columns), machines),
+            ReportTable("Packages", ("package", "old version", "new version", "machines"), packages),
+        )
+        return [table for table in tables if table.rows]
 
     def describe_journal_integrity(self) -> str:
         if self.is_from_shared_records:

@@ -10,6 +10,7 @@ from console.base.values.times import format_time
 from console.change.journal import Record, RunState, events
 from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
 from console.change.runbook import Runbook, RunbookError
+from console.change.runbook.machine_log import MachineLog, MachineRow
 from console.change.runbook.measurements import (
     ClusterState,
     decode_cluster_state,
@@ -34,6 +35,7 @@ MAX_TEXT_LENGTH = 1000
 EVENT_LABELS: dict[type[events.JournalEvent], str] = {
     events.RunbookResumed: "resumed by",
     events.StageMeasured: "measured",
+    events.DownloadStarted: "download started",
     events.StageProblem: "problem",
     events.ServerFailed: "returned server fails",
     events.ProblemAnswered: "answer",
@@ -99,12 +101,21 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
         facts=facts,
         outcome=_clean(events.label_value(finish.outcome)) if finish else "unfinished",
         end_message=_clean(finish.message or "") if finish else "",
+        machines=tuple(_read_machines(own)),
         stages=stages,
         figures=tuple(_list_figures(runbook, own, id)),
         first_record=_make_line(first),
         last_record=_make_line(last),
         corrupt_record_numbers=tuple(record.seq for record in between if record.corruption_reason),
     )
+
+
+def _read_machines(own: Iterable[Record]) -> list[MachineRow]:
+    log = MachineLog()
+    for record in own:
+        if isinstance(record.event, events.RunbookJournalEvent):
+            log.apply(record.event, record.at)
+    return log.list_rows()
 
 
 def _read_runbook(start: events.RunbookBegan) -> Runbook | None:

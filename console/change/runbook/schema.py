@@ -64,6 +64,8 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "owner": "`USER` or `USER:GROUP` of the copied file (default: as the present file, or root).",
         "mode": "Mode of the copied file, such as `640` (default: as the present file, or as its source).",
         "headers": "Headers of the request; a secret is written as `{ file = PATH }`.",
+        "packages": "It installs packages: the command waits for their lock, and stopped services stay stopped.",
+        "download": "A parameter with a `proposal`, in braces: if it has that value, all hosts fetch their updates.",
         "reboot": "Reboot the host of the target: `auto` (if that is due), `always` or `never`.",
         "url": "For `the URL answers`: a path on the target or the site, or a complete URL.",
         "expect_status": "Status codes and ranges that the URL may answer with (default: 200-299).",

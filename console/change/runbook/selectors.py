@@ -2,15 +2,20 @@
 
 from collections.abc import Callable, Iterable, Mapping
 
+from console.change.actions.nodes import service
 from console.change.runbook import machines
 from console.change.runbook.certificates import TLS_BALANCERS_SELECTOR, TLS_SERVERS_SELECTOR, get_tls_role
 from console.cluster.replication.successors import find_preferred_member
+from console.cluster.routing.virtual_addresses import find_failover_status
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 
 ALL_NODES_KEYWORD = "all"
 NO_NODES_KEYWORD = "none"
 """Values of a parameter for several nodes."""
+MOVABLE_KEYWORD = "auto"
+"""For load balancers: those whose clients can move to another one."""
+NODE_LIST_KEYWORDS = (ALL_NODES_KEYWORD, NO_NODES_KEYWORD, MOVABLE_KEYWORD)
 
 
 def _list_primary(snapshot: Snapshot) -> tuple[str, ...]:
@@ -58,6 +63,12 @@ def _list_balancers(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(balancer.name for balancer in ordered)
 
 
+def list_movable_balancers(snapshot: Snapshot) -> tuple[str, ...]:
+    """Those that the console can stop, because they share a virtual address with another one."""
+    names = [name for name in _list_balancers(snapshot) if find_failover_status(snapshot, name)]
+    return tuple(name for name in names if name in service.list_targets(snapshot)) if len(names) > 1 else ()
+
+
 Selector = Callable[[Snapshot], tuple[str, ...]]
 
 SELECTORS: Mapping[str, Selector] = {
@@ -103,6 +114,8 @@ def split_names(text: str) -> tuple[str, ...]:
 
 def select_nodes(snapshot: Snapshot, selector: str, only: str, also: str = "") -> tuple[str, ...]:
     """The targets of a selector, limited to the names in `only` if it has any."""
+    if selector == "each balancer" and only == MOVABLE_KEYWORD and not snapshot.find_node(only):
+        return list_movable_balancers(snapshot)
     named = () if only == ALL_NODES_KEYWORD and not snapshot.find_node(only) else split_names(only)
     if selector == machines.MACHINE_SELECTOR:
         balancers = select_nodes(snapshot, "each balancer", also) if also else ()
@@ -132,5 +145,5 @@ def list_unavailable_nodes(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
     available = (*SELECTOR_BY_NODE_LIST_TYPE["nodes"](snapshot), *_list_balancers(snapshot))
     machine_names = (name for name in machines.list_machine_names(snapshot) if not snapshot.find_node(name))
-    valid = {*available, *machine_names, ALL_NODES_KEYWORD, NO_NODES_KEYWORD}
+    valid = {*available, *machine_names, *NODE_LIST_KEYWORDS}
     return tuple(name for name in split_names(only) if name not in valid)

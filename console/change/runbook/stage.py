@@ -42,6 +42,7 @@ from console.change.runbook.deployment import (
     list_target_tasks,
     make_backup_number,
 )
+from console.change.runbook.download import Download
 from console.change.runbook.downtime import has_consent, is_confirmed_by_consent
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.error import (
@@ -65,6 +66,8 @@ from console.change.runbook.operator import (
 )
 from console.change.runbook.outside_changes import OutsideChangeWatcher
 from console.change.runbook.own_holds import overrules_only_own_run
+from console.change.runbook.patch_hosts import explain_needless_patch
+from console.change.runbook.patch_proof import PatchObserver
 from console.change.runbook.progress import encode_reversal, read_change_records
 from console.change.runbook.read_ahead import ReadAhead
 from console.change.runbook.reboots import (
@@ -88,6 +91,7 @@ from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion
 from console.watch.inspection.file_copies import LAB_REFUSAL
 
@@ -117,6 +121,7 @@ class StageRunner:
         self.trial_repair = TrialRepair(context, self.trials)
         self.is_waiting_for_person = False
         self.command_folders = CommandFolders(context)
+        self._patches = PatchObserver(context)
         self._has_typed_consent = False
         self._reported_run_ids: set[str] = set()
         """The failed runs that the operator has seen in this console."""
@@ -132,7 +137,7 @@ class StageRunner:
         questions = list_host_questions(task, self._session.snapshot)
         await self._session.poller.inspect(*questions, *list_start_questions(begun))
         await self._inspect(task, task.stage.unless)
-        if not has_begun and (needless := await self._check_copies(task)):
+        if not has_begun and (needless := explain_needless_patch(task, progress) or await self._check_copies(task)):
             async for event in self._omit_target(task, needless):
                 yield event
             return
@@ -157,14 +162,30 @@ class StageRunner:
         if not has_begun:
             await self._check_reboot(task, snapshot)
             if reason := self._explain_omission(task, snapshot) or await self._prepare_reboot(task, snapshot):
+                await self._patches.judge_reboot(task)
                 await self._context.record_stage_end(task, "left out", reason)
                 yield RunbookEvent(kind="left out", task=task, message=reason)
                 return
-            if reason := explain_reboot(self._session.snapshot, task):
-                yield RunbookEvent(kind="check", task=task, message=reason)
+            reboot_notes = explain_reboot(self._session.snapshot, task), self._patches.warn_before_reboot(task)
+            for note in filter(None, reboot_notes):
+                yield RunbookEvent(kind="check", task=task, message=note)
             task = convert_to_manual_task(task, snapshot, progress)
-        async for event in self._do_work(task, undo_id):
+            await self._patches.list_packages(task)
+        async for event in self._do_observed_work(task, undo_id):
             yield event
+
+    async def _do_observed_work(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
+        """Run a stage that is needed. One that fails or is skipped may have changed packages, too."""
+        download = Download(self._context, task, lambda: self.cancelled) if task.stage.download else None
+        try:
+            async for event in download.execute() if download else self._do_work(task, undo_id):
+                if event.kind == "skipped":
+                    await self._patches.compare_packages(task)
+                yield event
+        except StageError:
+            if not self.cancelled:  # else its command may still run
+                await self._patches.compare_packages(task)
+            raise
 
     async def _check_copies(self, task: StageTask) -> str | None:
         """Before the first stage of a target: why it needs none of them (deployment.py). Raises StageError."""
@@ -274,6 +295,8 @@ class StageRunner:
                 return
             async for event in self._get_approval(task, task.fill_placeholders(stage.question or stage.manual)):
                 yield event
+        await self._patches.compare_packages(task)
+        await self._patches.judge_reboot(task, has_rebooted=bool(stage.reboot))
         await self._context.record_stage_end(task, "done", message, changed, has_warning=has_warning)
         yield RunbookEvent(kind="done", task=task, message=task.title)
 
@@ -625,6 +648,10 @@ class StageRunner:
         reversal = encode_reversal(find_reversal(run.plan, snapshot))
         started = events.ChangeStarted(
             stage=task.key, target=target, run_id=run.id, is_new_run=is_new, reversal=reversal
+        )
+        machine = get_machine_name(snapshot.nodes, target)
+        started = replace(
+            started, machine=None if machine == target else machine, is_temporary=run.plan.effect.is_temporary
         )
         await self._context.record(replace(started, changed_nodes=list_changed_nodes(run.plan, target, snapshot)))
         async for run_event in run.follow():

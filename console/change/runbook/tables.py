@@ -3,7 +3,7 @@
     title, purpose, use_when, not_when, will_not
     [[parameters]]  name, type, says, default, choices
     [[stages]]      name, says, and one of: action (with `on` and `with`), command (with `on`), copy (with
-                    `to` and `on`), reboot, check, wait, question, manual, or `each` with stages of its own
+                    `to` and `on`), download, reboot, check, wait, question, manual, or `each` with stages of its own
                     that run for one target after the other
 
 `{name}` is replaced by the value of a parameter, `{target}` by the current target of an `each`. A file is TOML, or
@@ -25,11 +25,11 @@ from console.change.runbook.command_lines import (
     format_value,
 )
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.selectors import NO_NODES_KEYWORD
+from console.change.runbook.selectors import ALL_NODES_KEYWORD, MOVABLE_KEYWORD, NO_NODES_KEYWORD
 from console.change.values.action import ParameterValue
 from console.ports.protocols.commands import SHELL_PROGRAM
 
-STAGE_KINDS = ("action", "command", "copy", "reboot", "check", "wait", "question", "manual", "each")
+STAGE_KINDS = ("action", "command", "copy", "download", "reboot", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one, apart from a substitute."""
 WORK_KINDS = ("action", "command", "copy", "reboot", "manual")
 SUBSTITUTE_BY_KIND = {"command": "manual", "reboot": "question"}
@@ -42,6 +42,7 @@ STAGE_KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "folder": ("command",),
     "user": ("command",),
     "read_only": ("command",),
+    "packages": ("command", "manual"),
     "with": ("action",),
     "without_lease": ("action",),
     "measure": ("action",),
@@ -59,6 +60,7 @@ CONSOLE_PLACE = "this machine"
 OWN_USER = "you"
 """The value of `user` for the operator's login, without sudo."""
 PLACEHOLDER_PATTERN = re.compile(r"{([a-z_-]*)}")
+LIMIT_PARAMETER = "only"
 TARGET_PARAMETER = "target"
 HOST_PARAMETER = "host"
 """Within an `each`: the address of the current target, unless the runbook has a parameter of that name."""
@@ -84,6 +86,10 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Of the command; empty: root on a host, and the operator on the console's machine."""
     read_only: bool = False
     """The command changes nothing."""
+    packages: bool = False
+    """The command or the manual task installs packages."""
+    download: str = ""
+    """A parameter with a proposal, in braces: the command whose updates are fetched in advance."""
     folder: str = ""
     """Where the command and its rollback start."""
     copy: str = ""
@@ -193,6 +199,11 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         return replace(self, stages=[stage.locate_sources(folder, values) for stage in self.stages])
 
     @property
+    def installs_packages(self) -> bool:
+        """Whether it is an `each` with a stage that does."""
+        return any(stage.packages for stage in self.stages)
+
+    @property
     def asks_for_downtime(self) -> bool:
         return self.downtime and bool(self.question)
 
@@ -213,8 +224,11 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         return only == NO_NODES_KEYWORD and also in ("", NO_NODES_KEYWORD)
 
     def fill_target_lists(self, values: Mapping[str, ParameterValue]) -> tuple[str, str]:
-        """The values of `only` and `also`."""
-        return fill_placeholders(self.only, values), fill_placeholders(self.also, values)
+        """The values of `only` and `also`. In a run that is limited to some nodes, `auto` adds no load balancer."""
+        is_limited = values.get(LIMIT_PARAMETER, "") not in ("", ALL_NODES_KEYWORD)
+        lists = (fill_placeholders(text, values) for text in (self.only, self.also))
+        only, also = (NO_NODES_KEYWORD if is_limited and names == MOVABLE_KEYWORD else names for names in lists)
+        return only, also
 
 
 class RehearsalTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):

@@ -165,6 +165,8 @@ def _check_group(stage: StageTable, path: str, names: set[str]) -> None:
             raise InvalidValueError(f"{path}.stages[{index}].each", "`each` cannot be nested")
         if HOST_PARAMETER not in names and f"{{{HOST_PARAMETER}}}" in inner.on:
             raise InvalidValueError(f"{path}.stages[{index}].on", f'expected a node: write "{{{TARGET_PARAMETER}}}"')
+        if inner.download:
+            raise InvalidValueError(f"{path}.stages[{index}].download", "it is for all hosts: put it before the `each`")
         _check_stage(inner, f"{path}.stages[{index}]", names | loop_names | {HOST_PARAMETER})
 
 
@@ -221,6 +223,9 @@ def _check_parameter_types(stage: StageTable, path: str, parameters: Iterable[Pa
             raise InvalidValueError(f"{path}.command", f"{problem} of the type 'command' in braces")
         if command.default == "" and not stage.manual:
             raise InvalidValueError(f"{path}.manual", f"missing: the task for a run without {stage.command}")
+    proposed = by_text.get(stage.download)
+    if stage.download and not (proposed and proposed.proposal):
+        raise InvalidValueError(f"{path}.download", 'expected a parameter in braces with proposal = "package updates"')
     mode = by_text.get(stage.reboot)
     if stage.reboot and not set((mode.choices if mode else ()) or [stage.reboot]) <= set(REBOOT_MODES):
         problem = f"expected one of {', '.join(REBOOT_MODES)}, or a parameter in braces with these `choices`"

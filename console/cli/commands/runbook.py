@@ -308,6 +308,7 @@ def print_schema() -> None:
 
 @runbook.command(name="report")
 @click.argument("run_id", metavar="RUN")
+@click.option("--details", "with_details", is_flag=True, help="Also print each stage with its checks and steps.")
 @click.option("--html", "as_html", is_flag=True, help="Print one HTML file with screenshots instead.")
 @click.option(
     "--svg",
@@ -318,9 +319,10 @@ def print_schema() -> None:
 )
 @EVIDENCE_OPTION
 @with_common_options
-def report_run(run_id: str, as_html: bool, folder: Path | None, with_quotes: bool) -> None:
+def report_run(run_id: str, with_details: bool, as_html: bool, folder: Path | None, with_quotes: bool) -> None:
     """Print a report of a runbook's run from the journal, as Markdown.
 
+    It has who, why and when, what clients got, and one row for each machine.
     The run of another operator is read from the replica set.
     """
     records = read_runbook_records(get_settings().state_dir, run_id)
@@ -330,7 +332,8 @@ def report_run(run_id: str, as_html: bool, folder: Path | None, with_quotes: boo
     report = replace(read_report(shared or records, run_id), is_from_shared_records=bool(shared))
     if not with_quotes:
         report = omit_quotes(report)
-    echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
+    shown = report if with_details else report.omit_details()
+    echo(render_html_report(shown) if as_html else render_markdown(shown), nl=False)
     if folder:
         for path in write_screenshots(report, folder):
             echo(f"wrote {path}", err=True)

@@ -30,6 +30,7 @@ from console.presentation.runbooks import (
     list_dry_run_warnings,
     present_commands,
     present_files,
+    present_hosts,
     present_machines,
 )
 from console.presentation.short_plan import describe_reserves
@@ -39,7 +40,8 @@ from console.session import Session
 def print_dry_run_json(stages: Sequence[DryRunStage]) -> None:
     for stage in stages:
         plan = plan_to_json(stage.plan) if stage.plan else None
-        echo_json({"stage": stage.key, "title": stage.title, "word": stage.status, "says": stage.message, "plan": plan})
+        fields = {"stage": stage.key, "title": stage.title, "word": stage.status, "says": stage.message, "plan": plan}
+        echo_json({**fields, "hosts": dict(stage.host_notes)} if stage.host_notes else fields)
 
 
 async def print_dry_run(
@@ -51,8 +53,8 @@ async def print_dry_run(
         print_labelled_values([machine._replace(label=f"machine     {machine.label}")])
     for stage in stages:
         print_labelled_values([_present_stage(book, stage, is_for_people=is_for_people)])
-    for command in present_commands(stages):
-        print_labelled_values([command._replace(label=f"command     {command.label}")])
+    for kind, rows in (("updates", present_hosts(stages)), ("command", present_commands(stages))):
+        print_labelled_values([row._replace(label=f"{kind:<12}{row.label}") for row in rows])
     for file in present_files(stages):
         print_labelled_values([file._replace(value=f"file        {file.value}")])
     if elections := count_elections(stages):

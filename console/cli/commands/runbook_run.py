@@ -34,7 +34,7 @@ from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.config.clusterfile import ClusterFile
 from console.presentation.plan_json import event_to_json, plan_to_json
 from console.presentation.plans import present_check
-from console.presentation.runbooks import describe_event, describe_position
+from console.presentation.runbooks import describe_event, describe_position, present_machine_results
 from console.session import Session
 
 FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
@@ -194,14 +194,17 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
             async for event in events:
                 clients.add_event(event, lambda: session.snapshot)
                 step_event = event.action_event
-                if step_event and not as_json:
+                if (step_event or event.output) and not as_json:
+                    output = step_event.output if step_event else event.output
                     with ignore_output_errors():
-                        printed_output = _print_new_output(step_event.output.splitlines(), printed_output)
-                if step_event and step_event.is_minor:
+                        printed_output = _print_new_output(output.splitlines(), printed_output)
+                if event.output or (step_event and step_event.is_minor):
                     continue
                 with ignore_output_errors():
-                    if event.kind in ("finished", "stopped") and clients.summary and not as_json:
-                        echo(f"  Clients in all stages: {clean(clients.summary, limit=1000)}")  # the outcome is last
+                    if event.kind in ("finished", "stopped") and not as_json:  # the outcome is last
+                        print_labelled_values(present_machine_results(run.progress.machines.list_rows()), "  ")
+                        if clients.summary:
+                            echo(f"  Clients in all stages: {clean(clients.summary, limit=1000)}")
                     _print_progress(event, run, as_json)
                 if step_event and step_event.choices:
                     for change in (change for change in session.open_runs if change.id == step_event.run_id):

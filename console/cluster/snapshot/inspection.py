@@ -14,6 +14,7 @@ from console.cluster.snapshot.disk import DiskFacts
 from console.cluster.snapshot.file_comparison import FileComparison
 from console.cluster.snapshot.member_clients import MemberClients
 from console.cluster.snapshot.open_writes import OpenWrites
+from console.cluster.snapshot.packages import PendingUpdate
 from console.cluster.snapshot.preparation import Preparation
 
 
@@ -87,6 +88,7 @@ class InspectionTopic(StrEnum):
     COMMAND_STATE = "command state"
     REBOOT_NEED = "reboot need"
     INSTALLED_VERSION = "installed version"
+    PENDING_UPDATES = "pending updates"
     URL = "URL"
     COPY = "copied file"
     BACKUP = "former file"
@@ -332,6 +334,7 @@ class Inspection(Immutable, kw_only=True):
     command_state: CommandState | None = None
     file_comparison: FileComparison | None = None
     application_start: ApplicationStart | None = None
+    pending_updates: tuple[PendingUpdate, ...] | None = None
     installed_version: str = ""
     """Of the program that a member would run at its next start."""
     age_s: Uncompared[float | None] = None

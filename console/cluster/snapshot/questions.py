@@ -240,6 +240,13 @@ class RebootNeedQuestion(Question):
     topic = InspectionTopic.REBOOT_NEED
 
 
+class PendingUpdatesQuestion(Question):
+    """Which updates does its package manager know of, by the lists that it has now?"""
+
+    max_age_s = 60.0
+    topic = InspectionTopic.PENDING_UPDATES
+
+
 class InstalledVersionQuestion(Question):
     """Which version would a member run at its next start?"""
 

@@ -5,9 +5,13 @@ from typing import Protocol
 
 from console.base.values.immutable import Immutable, Uncompared
 from console.cluster.snapshot.commands import CommandHost, CommandState
+from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.packages import PendingUpdate
 
 SHELL_PROGRAM = "watchkeeper-shell"
 """The first word of a command whose second word is shell text. No host has this program: the plugin sends it."""
+DOWNLOAD_ARGV = ("watchkeeper-download",)
+"""Stands for the plugin's script that refreshes the package lists of a host, and downloads its updates."""
 
 
 def find_shell_text(argv: Sequence[str]) -> str | None:
@@ -28,6 +32,12 @@ class Command(Immutable, kw_only=True):
     timeout_s: float
     folder: Uncompared[str] = ""
     """Where it starts; empty: where a login does. The hash of a plan has it through the text of the command."""
+    installs_packages: Uncompared[bool] = False
+    """It waits for the package manager's lock, and cannot start the stopped units of the cluster."""
+
+    @property
+    def is_download(self) -> bool:
+        return self.argv == DOWNLOAD_ARGV
 
 
 class CommandPort(Protocol):
@@ -43,6 +53,15 @@ class CommandPort(Protocol):
 
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
         """Return its state, and the unmasked end of its output. Raises Refused if the host does not answer."""
+
+    async def read_packages(self, node: str) -> frozenset[str]:
+        """Return the installed packages, each as `name version`. Raises Refused."""
+
+    async def read_updates(self, node: str) -> tuple[PendingUpdate, ...]:
+        """Return the updates in the lists that the host has now. Raises Refused."""
+
+    async def ask_reboot_need(self, node: str) -> Verification | None:
+        """Test that no tool of the system asks for a reboot; None if it has no such tool. Raises Refused."""
 
     async def remove_record(self, command: Command) -> None:
         """Delete its result and its output from its machine. Raises Refused, also while it runs, or Unclear."""

@@ -15,6 +15,13 @@ from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.service_group import combine_verifications
 
 
+def get_host_boot(plugins: PluginInstances, node: str) -> HostBoot:
+    """Raises Refused."""
+    if node not in plugins.shell_name_by_node or not supports(plugins.host_facts, InspectsHostBoot):
+        raise Refused("its host is not read")
+    return plugins.host_facts.make_host_boot(node)
+
+
 async def find_reboot_reason(host: HostBoot, kernels: Kernels) -> str:
     """Why a reboot is due; empty if no reason is known. Raises Refused or ShellError."""
     if kernels.next not in ("", kernels.running):

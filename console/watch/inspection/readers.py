@@ -68,6 +68,7 @@ class InspectionReaders:
             questions.CommandHostQuestion: work.inspect_command_host,
             questions.CommandStateQuestion: work.inspect_command,
             questions.RebootNeedQuestion: work.inspect_reboot_need,
+            questions.PendingUpdatesQuestion: work.inspect_pending_updates,
             questions.InstalledVersionQuestion: work.inspect_installed_version,
             questions.UrlQuestion: work.inspect_url,
             questions.CopyQuestion: copies.inspect_copy,

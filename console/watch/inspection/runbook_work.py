@@ -1,5 +1,7 @@
 """The inspections for the work of runbooks: commands, what a patch has changed, and URLs."""
 
+from contextlib import suppress
+
 from console.base.secrets import hide_secrets
 from console.base.system.browser import get_browser_login
 from console.cluster.snapshot import Health, questions
@@ -8,8 +10,8 @@ from console.cluster.snapshot.inspection import Inspection, Verification
 from console.ports.capabilities import supports
 from console.ports.protocols import Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
-from console.ports.protocols.reboot import InspectsHostBoot, ReadsInstalledVersion
-from console.watch.inspection.kernels import find_reboot_reason
+from console.ports.protocols.reboot import ReadsInstalledVersion
+from console.watch.inspection.kernels import find_reboot_reason, get_host_boot
 from console.watch.instances.plugin_instances import PluginInstances
 
 BROWSER_REFUSAL = "the console runs no commands in a browser"
@@ -33,18 +35,28 @@ class WorkInspector:
 
     async def inspect_reboot_need(self, question: questions.RebootNeedQuestion) -> Inspection:
         """The test passes if no reboot is due."""
-        facts = self._plugins.host_facts
-        if question.node not in self._plugins.shell_name_by_node or not supports(facts, InspectsHostBoot):
-            raise Refused("its host is not read")
-        host = facts.make_host_boot(question.node)
+        host = get_host_boot(self._plugins, question.node)
         kernels = await host.read_kernels()
         if reason := await find_reboot_reason(host, kernels):
-            result = Verification(False, reason)
-        elif kernels.next:
+            return Inspection(request=question.request, verification=Verification(False, reason))
+        answer = None
+        with suppress(Refused):  # the result then says that only the kernel was compared
+            answer = (
+                None if get_browser_login() else await self._plugins.get_command_port().ask_reboot_need(question.node)
+            )
+        if answer and not answer.is_passed:
+            result = answer
+        elif not kernels.next:
+            result = Verification(None, "the kernel of the next boot is unknown")
+        elif answer:
             result = Verification(True, "no reboot is due")
         else:
-            result = Verification(None, "the kernel of the next boot is unknown")
+            result = Verification(True, "no new kernel; only the kernel was compared", is_assumed=True)
         return Inspection(request=question.request, verification=result)
+
+    async def inspect_pending_updates(self, question: questions.PendingUpdatesQuestion) -> Inspection:
+        updates = await self._plugins.get_command_port().read_updates(question.node)
+        return Inspection(request=question.request, pending_updates=updates)
 
     async def inspect_installed_version(self, question: questions.InstalledVersionQuestion) -> Inspection:
         plugin = self._plugins.replica_set

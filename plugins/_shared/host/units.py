@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from console.api import Completed
+from console.api import Completed, NodeLine
 from plugins._shared.host.facts import Fact
 
 JOURNAL_GROUP = "systemd-journal"
@@ -44,3 +44,8 @@ def parse_properties(output: str) -> Properties:
     for name, value in (line.split("=", 1) for line in output.splitlines() if "=" in line):
         properties[name] = f"{properties[name]}\n{value}" if name in properties else value
     return properties
+
+
+def list_named_units(node: NodeLine) -> list[str]:
+    suffixes = (".service", ".target", ".socket")
+    return [unit if unit.endswith(suffixes) else f"{unit}.service" for unit in node.service_units]

@@ -4,6 +4,7 @@ import glob
 
 from console.api import NodeLine
 from plugins._shared.host.programs import list_programs
+from plugins._shared.host.units import list_named_units
 
 COMMON_PATHS = (
     *("/etc/hosts", "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf", "/etc/nsswitch.conf"),
@@ -16,11 +17,6 @@ UNIT_FOLDERS = (
     *("/etc/systemd/system", "/etc/systemd/system.control", "/lib/systemd/system"),
     *("/run/systemd/system", "/run/systemd/system.control"),
 )
-
-
-def list_named_units(node: NodeLine) -> list[str]:
-    suffixes = (".service", ".target", ".socket")
-    return [unit if unit.endswith(suffixes) else f"{unit}.service" for unit in node.service_units]
 
 
 def list_unit_patterns(node: NodeLine) -> list[str]:

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from console.api import Clue, ClueKind, Immutable, Resource
 from console.internal_api import pluralize
 from plugins._shared.host.exits import OUT_OF_MEMORY_TEXT, SYSTEMD_STATUSES, describe_exit, is_own_failure
+from plugins._shared.host.units import list_named_units
 from plugins.linux.clues.report import Report
-from plugins.linux.clues.scope import list_named_units
 from plugins.linux.clues.units import CommandEnd, Unit, parse_processes
 
 EXIT_CODES = {"1": "exited", "2": "killed", "3": "dumped"}

@@ -49,11 +49,17 @@ def power_on(machine: str) -> None:
     state = world(CLUSTER)
     for node in NODES_BY_MACHINE[machine]:
         state.boot_ids[node] = "second"
+        start_next_kernel(node)
         state.silent_hosts.discard(node)
         state.stopped_nodes.discard(node)
         state.revive(node)
         if node in state.balancers:
             state.reload(node)
+
+
+def start_next_kernel(node: str) -> None:
+    if kernels := world(CLUSTER).kernels_by_node.get(node):
+        world(CLUSTER).kernels_by_node[node] = replace(kernels, running=kernels.next)
 
 
 def list_nodes_with_requests() -> set[str]:

@@ -68,7 +68,7 @@ async def test_the_dry_run_leaves_out_a_stage_without_targets(tmp_path: Path) ->
         runbook = bundled("rolling-patch")
         stages = dry_run(runbook, runbook.resolve_values({"only": "app1"}), session.snapshot, session.plan_on_snapshot)
         assert {stage.key.split("/")[1] for stage in stages if "/" in stage.key} == {"app1"}
-        assert [(stage.key, stage.message) for stage in stages if stage.status == "left out"] == [("5", "no targets")]
+        assert [stage.key for stage in stages if (stage.status, stage.message) == ("left out", "no targets")] == ["6"]
 
 
 @pytest.mark.parametrize("only", ["app1", "{deadline}"])

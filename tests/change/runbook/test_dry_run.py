@@ -133,24 +133,26 @@ async def test_a_refused_stage_has_the_changes_that_stay_in_effect(tmp_path: Pat
 
 
 async def test_the_dry_run_of_an_interrupted_run_starts_where_it_stopped(tmp_path: Path) -> None:
-    left = progress(targets={"4": ("app1", "app3")}, stage_outcomes=dict.fromkeys(("1", "2", "3", "4/app1/1"), "done"))
+    left = progress(
+        targets={"5": ("app1", "app3")}, stage_outcomes=dict.fromkeys(("1", "2", "3", "4", "5/app1/1"), "done")
+    )
     async with memory_session(tmp_path) as (session, _):
         stages = dry_run(left.runbook, left.parameter_values, session.snapshot, session.plan_on_snapshot, left)
-    assert stages[0].key == "4/app1/2"
-    assert {stage.key.split("/")[1] for stage in stages if stage.key.startswith("4/")} == {"app1", "app3"}
+    assert stages[0].key == "5/app1/2"
+    assert {stage.key.split("/")[1] for stage in stages if stage.key.startswith("5/")} == {"app1", "app3"}
 
 
 async def test_the_dry_run_of_a_run_that_is_rolled_back_has_no_stages(tmp_path: Path) -> None:
-    left = progress(targets={"4": ("app1",)}, stage_outcomes={"1": "done"}, is_rolling_back=True)
+    left = progress(targets={"5": ("app1",)}, stage_outcomes={"1": "done"}, is_rolling_back=True)
     async with memory_session(tmp_path) as (session, _):
         assert dry_run(left.runbook, left.parameter_values, session.snapshot, session.plan_on_snapshot, left) == ()
 
 
 async def test_a_group_without_targets_stays_without_targets_in_a_resumed_run(tmp_path: Path) -> None:
-    left = progress(targets={"4": ()}, stage_outcomes=dict.fromkeys(("1", "2", "3"), "done"))
+    left = progress(targets={"5": ()}, stage_outcomes=dict.fromkeys(("1", "2", "3", "4"), "done"))
     async with memory_session(tmp_path) as (session, _):
         stages = dry_run(left.runbook, left.parameter_values, session.snapshot, session.plan_on_snapshot, left)
-    assert (stages[0].key, stages[0].status) == ("4", "left out")
+    assert (stages[0].key, stages[0].status) == ("5", "left out")
 
 
 async def test_parallel_changes_are_graded_by_their_combined_impact(tmp_path: Path) -> None:
@@ -197,14 +199,14 @@ async def test_every_bundled_runbook_can_complete_on_a_suitable_cluster(tmp_path
     """test_renewal.py has the dry runs on clusters with TLS."""
     stages = await dry(tmp_path, load_runbook(name, BUNDLED_RUNBOOKS_DIR), {}, checks=True)
     assert [(stage.key, stage.message) for stage in stages if stage.status in ("refused", "not reached")] == []
-    assert stages[-1].status in ("ok", "asked")
+    assert [stage for stage in stages if stage.message != "no targets"][-1].status in ("ok", "asked")
 
 
 async def test_a_dry_run_changes_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
         runbook = load_runbook("rolling-patch", BUNDLED_RUNBOOKS_DIR)
-        assert len(dry_run(runbook, runbook.resolve_values({}), snapshot, session.plan_on_snapshot)) == 4 + 3 * (6 + 7)
+        assert len(dry_run(runbook, runbook.resolve_values({}), snapshot, session.plan_on_snapshot)) == 6 + 3 * (6 + 7)
         assert world.command_log == []
 
 

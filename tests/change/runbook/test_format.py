@@ -56,7 +56,7 @@ def test_a_runbook_has_a_purpose_and_stages() -> None:
         (
             'manual = "Patch',
             'ask = "x"\n  manual = "Patch',
-            "ask: unknown key; known keys are: action, also, approval, check, command, copy, downtime, each, ",
+            "ask: unknown key; known keys are: action, also, approval, check, command, copy, download, downtime, ",
         ),
         ("title =", "want = []\ntitle =", "want: unknown key; known keys are: about, not_when, parameters, purpose, "),
         (
@@ -98,7 +98,8 @@ def test_a_runbook_has_a_purpose_and_stages() -> None:
         (
             'manual = "Patch {target} now."',
             'manual = "x"\n  wait = "one primary"',
-            "stage 2.2: expected one of action, command, copy, reboot, check, wait, question, manual, each; found wait",
+            "stage 2.2: expected one of action, command, copy, download, reboot, check, wait, question, manual, each; "
+            "found wait",
         ),
         ('check = "every app server serves"', "", "patch.toml:9: stage 1: expected one of "),
         (

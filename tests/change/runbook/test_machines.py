@@ -129,10 +129,10 @@ async def test_a_copy_of_the_runbook_keeps_its_stages_and_warns_before_the_reboo
 
 @pytest.mark.parametrize(("stage", "node"), [(1, "app1"), (2, "lb1"), (3, "db1")])
 async def test_a_role_whose_stop_was_skipped_is_named_before_the_patch(tmp_path: Path, stage: int, node: str) -> None:
-    operator = Rebooter(lambda task: "no time" if task.key == f"4/pw1/{stage}" else bool(task.stage.action))
+    operator = Rebooter(lambda task: "no time" if task.key == f"5/pw1/{stage}" else bool(task.stage.action))
     async with open_site(tmp_path) as session:
         await followed(await start_patch(session, operator, only="pw1"))
-    assert operator.asked[-1].startswith("4/pw1/4: A role of pw1 is still in service")
+    assert operator.asked[-1].startswith("5/pw1/4: A role of pw1 is still in service")
     assert operator.warnings[0].startswith(f"In service on pw1: {node}.")
 
 
@@ -187,7 +187,7 @@ async def test_a_machine_that_was_rebooted_without_a_console_is_not_stopped_agai
     tmp_path: Path, rolls_back: bool
 ) -> None:
     async with open_site(tmp_path) as session:
-        operator = Rebooter(lambda task: task.key != "4/pw1/5")
+        operator = Rebooter(lambda task: task.key != "5/pw1/5")
         first, _ = await followed(await start_patch(session, operator, only="pw3,pw1"))
     power_on("pw1")
     world(CLUSTER).command_log.clear()
@@ -214,8 +214,8 @@ async def test_a_console_that_is_killed_in_any_stage_is_followed_by_another(tmp_
             await followed(await start_patch(ann, Rebooter(), only="pw1"))
     commands = list_service_commands()
     # At the start of each stage, and after each operation, before its result is recorded.
-    first_kills = {(k.stage, len(k.state.command_log)): k for k in reversed(kills) if k.stage.startswith("4/")}
-    assert len({stage for stage, _ in first_kills}) == len(BY_MACHINE.table.stages[3].stages)
+    first_kills = {(k.stage, len(k.state.command_log)): k for k in reversed(kills) if k.stage.startswith("5/")}
+    assert len({stage for stage, _ in first_kills}) == len(BY_MACHINE.table.stages[4].stages)
     for number, kill in enumerate(first_kills.values()):
         kill.restore()
         place = f"kill {number} at stage {kill.stage}, {kill.kind}"

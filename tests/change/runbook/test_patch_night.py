@@ -18,7 +18,7 @@ from console.ports.protocols.commands import Command
 from console.ports.protocols.reboot import Kernels
 from console.session import Session
 from plugins.memory import world
-from tests.change.runbook.commands import SimulatedHosts, simulate_hosts
+from tests.change.runbook.commands import PROPOSED, SimulatedHosts, simulate_hosts
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE, REBOOT_S, list_leftovers, open_site
 from tests.change.runbook.test_commands import stop_during_command
@@ -170,7 +170,7 @@ async def test_without_a_command_only_the_manual_work_is_asked(tmp_path: Path, h
     async with open_console(tmp_path, "ann") as session:
         operator = Says()
         await followed(await confirm_once(session, operator, only="app1"))
-    assert [asked.partition(":")[0] for asked in operator.asked] == ["4/app1/2", "4/app1/3"]
+    assert [asked.partition(":")[0] for asked in operator.asked] == ["5/app1/2", "5/app1/3"]
     assert hosts.log == []
 
 
@@ -212,7 +212,7 @@ async def test_a_stage_that_is_worse_than_shown_is_asked(tmp_path: Path) -> None
 
 async def test_the_proposal_is_the_command_of_the_hosts(tmp_path: Path, hosts: SimulatedHosts) -> None:
     async with open_site(tmp_path) as session:
-        assert await read_proposals(session, load_runbook("rolling-patch", NO_CONFIG)) == {"command": UPGRADE}
+        assert await read_proposals(session, load_runbook("rolling-patch", NO_CONFIG)) == {"command": PROPOSED}
         assert await read_proposals(session, load_runbook("rolling-update", NO_CONFIG)) == {}
         hosts.host = replace(hosts.host, update_command="")
         assert await read_proposals(session, load_runbook("rolling-patch", NO_CONFIG)) == {}

@@ -71,9 +71,9 @@ async def test_the_dry_run_names_each_refusal_once(tmp_path: Path) -> None:
         world.nodes_with_manual_mount |= {"app1", "db3"}
         stages = await session.read_and_dry_run(RUNBOOK, RUNBOOK.resolve_values({}))
     refused = [stage for stage in stages if stage.status == "refused"]
-    assert [stage.key for stage in refused] == ["4/app2/1", "5/db3/1", "5/db1/1"]
-    assert {stage.status for stage in stages[stages.index(refused[0]) :]} == {"refused", "not reached"}
-    assert [stage.key for stage in stages if "would not come back" in stage.message] == ["4/app1/2"]
+    assert [stage.key for stage in refused] == ["5/app2/1", "6/db3/1", "6/db1/1"]
+    assert {stage.status for stage in stages[stages.index(refused[0]) : -1]} == {"refused", "not reached"}
+    assert [stage.key for stage in stages if "would not come back" in stage.message] == ["5/app1/2"]
 
 
 async def test_no_reboot_is_asked_for_after_the_patch_has_installed_a_kernel_that_fails(tmp_path: Path) -> None:
@@ -94,7 +94,7 @@ async def test_no_reboot_is_asked_for_after_the_patch_has_installed_a_kernel_tha
     assert ("apt-get upgrade" in text, "systemctl reboot" in text) == (True, False)
 
 
-@pytest.mark.parametrize(("version", "refused"), [("8.0.23", ["5/db2/1"]), ("7.0.34", [])])
+@pytest.mark.parametrize(("version", "refused"), [("8.0.23", ["6/db2/1"]), ("7.0.34", [])])
 async def test_a_waiting_kernel_matters_only_for_a_member_that_fails_on_it(
     tmp_path: Path, version: str, refused: list[str]
 ) -> None:

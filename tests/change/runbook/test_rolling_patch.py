@@ -73,40 +73,40 @@ async def test_a_reboot_is_noticed_and_a_missing_one_is_said(tmp_path: Path) -> 
     async with memory_session(tmp_path) as (session, world):
 
         def patch(task: StageTask) -> bool:
-            if task.key in ("4/app1/2", "5/db2/2"):
+            if task.key in ("5/app1/2", "6/db2/2"):
                 reboot(world, task.target)
             return task.target != "db3"
 
         operator = Patches(patch)
         _, moments = await followed(await begun(session, operator))
         checks = {moment.task.key: moment.check.actual for moment in moments if moment.check and moment.task}
-        assert told(moments, "left out") == ["4/app1/3", "5/db2/4"]
-        assert checks["5/db2/5"] == "answers; rebooted: yes"
-        assert checks["4/app2/4"] == "answers; rebooted: no, its boot ID is unchanged"
-        assert operator.facts["4/app2/3"][-1] == "host of app2 rebooted: no, its boot ID is unchanged"
-        assert operator.facts["4/app2/2"][0].startswith("app2 has been out of service for ")
+        assert told(moments, "left out") == ["4", "5/app1/3", "6/db2/4"]
+        assert checks["6/db2/5"] == "answers; rebooted: yes"
+        assert checks["5/app2/4"] == "answers; rebooted: no, its boot ID is unchanged"
+        assert operator.facts["5/app2/3"][-1] == "host of app2 rebooted: no, its boot ID is unchanged"
+        assert operator.facts["5/app2/2"][0].startswith("app2 has been out of service for ")
 
 
 async def test_days_later_another_console_resumes_at_the_node_that_is_still_stopped(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="patched later") as (session, world):
-        first, _ = await followed(await begun(session, Says(lambda task: task.key != "5/db2/2")))
+        first, _ = await followed(await begun(session, Says(lambda task: task.key != "6/db2/2")))
         assert world.stopped_nodes == {"db2"}
         id = first.progress.id
     async with memory_session(tmp_path, name="patched later") as (session, world):
         assert session.journal
         left = get_runbook_run(session.journal.read_records(), id)
         later = replace(session.snapshot, at=session.snapshot.at + timedelta(days=3))
-        task = StageTask(key="5/db2/2", stage=left.runbook.table.stages[4].stages[1], target="db2", values={})
+        task = StageTask(key="6/db2/2", stage=left.runbook.table.stages[5].stages[1], target="db2", values={})
         says = describe_target(later, task, left)
         assert says[0].startswith("db2 has been out of service for 3 d, since 20")
         assert says[1].startswith("the oplog covers ")
         reboot(world, "db2")  # by hand, while no console was open: it must not be stopped again
         world.command_log.clear()
         moments: list[RunbookEvent] = []
-        operator = Says(lambda task: task.key != "5/db3/1")
+        operator = Says(lambda task: task.key != "6/db3/1")
         await followed(await RunbookRun.resume(session, operator, id), lambda run, moment: moments.append(moment))
-        assert told(moments, "done")[0] == "5/db2/2"
-        assert told(moments, "left out") == ["5/db2/4"], "the reboot is noticed"
+        assert told(moments, "done")[0] == "6/db2/2"
+        assert told(moments, "left out") == ["6/db2/4"], "the reboot is noticed"
         [left_out] = [moment.message for moment in moments if moment.kind == "left out"]
         assert left_out == "host of db2 rebooted: yes", "the front ends print the kind before it"
         assert [command for command in world.command_log if command.startswith("db2: systemctl")] == []
@@ -114,13 +114,13 @@ async def test_days_later_another_console_resumes_at_the_node_that_is_still_stop
 
 async def test_a_member_that_somebody_has_started_is_stopped_again_before_its_patch(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        first, _ = await followed(await begun(session, Says(lambda task: task.key != "5/db2/2")))
+        first, _ = await followed(await begun(session, Says(lambda task: task.key != "6/db2/2")))
         world.stopped_nodes.discard("db2")
         world.revive("db2")
-        operator = Says(lambda task: task.key != "5/db2/2")
+        operator = Says(lambda task: task.key != "6/db2/2")
         _, moments = await followed(await RunbookRun.resume(session, operator, first.progress.id))
         assert "the service of db2 is running. The stage is repeated" in told(moments, "check")[0]
-        assert told(moments, "done") == ["5/db2/1"]
+        assert told(moments, "done") == ["6/db2/1"]
         assert world.stopped_nodes == {"db2"}
 
 
@@ -137,19 +137,19 @@ async def predicted(session: Session, id: str) -> dict[str, DryRunStage]:
 
 async def test_the_dry_run_of_a_resumed_run_knows_that_a_start_ends_the_hold_of_its_stop(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        run, _ = await followed(await begun(session, Says(lambda task: task.key != "4/app1/2")))
+        run, _ = await followed(await begun(session, Says(lambda task: task.key != "5/app1/2")))
         assert [hold.target for hold in (await session.refresh()).holds] == ["app1"]
         stages = await predicted(session, run.progress.id)
         assert [(stage.key, stage.message) for stage in stages.values() if stage.status == "refused"] == []
-        assert stages["6"].status == "ok"
+        assert stages["7"].status == "ok"
 
 
 async def test_the_dry_run_of_a_resumed_run_notices_a_reboot(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        run, _ = await followed(await begun(session, Says(lambda task: task.key != "4/app1/2")))
-        assert (await predicted(session, run.progress.id))["4/app1/3"].status == "asked"
+        run, _ = await followed(await begun(session, Says(lambda task: task.key != "5/app1/2")))
+        assert (await predicted(session, run.progress.id))["5/app1/3"].status == "asked"
         reboot(world, "app1")
-        assert (await predicted(session, run.progress.id))["4/app1/3"].status == "left out"
+        assert (await predicted(session, run.progress.id))["5/app1/3"].status == "left out"
 
 
 def test_what_is_unknown_about_a_host_is_not_taken_for_a_reboot() -> None:
@@ -181,7 +181,7 @@ async def test_a_rollback_starts_the_node_that_is_still_stopped(tmp_path: Path) 
         run = await begun(session, Says())
 
         def at(run: RunbookRun, moment: RunbookEvent) -> None:
-            if moment.kind == "stage" and moment.task and moment.task.key == "4/app2/3":
+            if moment.kind == "stage" and moment.task and moment.task.key == "5/app2/3":
                 run.roll_back("a test")
 
         await followed(run, at)
@@ -200,10 +200,10 @@ async def test_the_stop_of_a_rebooted_member_ends_without_a_question(tmp_path: P
 
         def patch(task: StageTask) -> bool:
             asked.append(task.key)
-            if task.key == "5/db2/2":
+            if task.key == "6/db2/2":
                 reboot(world, "db2")
             return task.target != "db3"
 
         await followed(await begun(session, Says(patch)))
-        assert asked[-3:] == ["5/db2/1", "5/db2/2", "5/db3/1"]
+        assert asked[-3:] == ["6/db2/1", "6/db2/2", "6/db3/1"]
         assert not (await session.refresh()).holds

@@ -41,7 +41,7 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
             whole, _ = await followed(await start_patch(ann, Says(), "app1,db1" if everywhere else "app1"))
     commands = world(CLUSTER).command_log
     if not everywhere:  # check, manual task, question, wait, and each operation
-        first = [next(kill for kill in kills if kill.stage == key) for key in ("1", "4/app1/2", "4/app1/3", "4/app1/4")]
+        first = [next(kill for kill in kills if kill.stage == key) for key in ("1", "5/app1/2", "5/app1/3", "5/app1/4")]
         kills = first + [kill for kill in kills if kill.kind == "step.result"]
     for number, kill in enumerate(kills):
         state, place = kill.restore(), f"kill {number} at stage {kill.stage}, {kill.kind}"

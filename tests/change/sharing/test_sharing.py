@@ -166,7 +166,7 @@ async def test_a_runbook_notices_that_a_colleague_starts_the_node_to_patch(tmp_p
         run, _ = await followed(await start_patch(ann, operator))
     [problem] = operator.problems
     assert problem.regressions[-1] == "Stop app1 is no longer in effect: the service of app1 is running"
-    assert (run.progress.outcome, operator.asked.count("4/app1/1")) == ("done", 2)
+    assert (run.progress.outcome, operator.asked.count("5/app1/1")) == ("done", 2)
 
 
 @pytest.mark.parametrize(("gets_clients", "outcome"), [(False, "done"), (True, "stopped")])

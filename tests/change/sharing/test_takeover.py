@@ -51,7 +51,7 @@ async def test_of_two_simultaneous_takeovers_exactly_one_succeeds(tmp_path: Path
 async def test_both_journals_record_a_takeover_and_the_run_can_be_taken_back(tmp_path: Path) -> None:
     id = await stop_patch(tmp_path)
     async with open_console(tmp_path, "bob") as bob:
-        await followed(await RunbookRun.resume(bob, Says(lambda task: task.key != "4/app1/5"), await take_over(bob)))
+        await followed(await RunbookRun.resume(bob, Says(lambda task: task.key != "5/app1/5"), await take_over(bob)))
     async with open_console(tmp_path, "ann") as ann:
         await ann.sharing.sync()
         assert list(ann.journal.read_records())[-1].detail["says"].startswith("taken over by bob@")
@@ -60,7 +60,7 @@ async def test_both_journals_record_a_takeover_and_the_run_can_be_taken_back(tmp
             await RunbookRun.resume(ann, Says(), id)
         operator = Says()
         run, _ = await followed(await RunbookRun.resume(ann, operator, await take_over(ann)))
-        assert (run.progress.outcome, operator.asked) == ("done", ["4/app1/5"])
+        assert (run.progress.outcome, operator.asked) == ("done", ["5/app1/5"])
         report = render_markdown(read_report(list(ann.journal.read_records()), id))
     for text in (
         "stopped by: ann@",

@@ -126,6 +126,7 @@ def _make_command(node: str, parameters: Mapping[str, ParameterValue], host: Com
         argv=argv,
         user=str(parameters["user"]),
         timeout_s=float(parameters["timeout"]),
+        installs_packages=parameters["kind"] == "packages" and not host.is_lab,
         folder=str(parameters["folder"]),
     )
     if not host.is_lab:
@@ -184,7 +185,7 @@ ACTION = Action(
     make_question=make_question,
     parameters=(
         _make_text_parameter("command", "Its words, quoted as for a shell"),
-        _make_text_parameter("kind", "What the runbook declares", "change", "read", "reboot"),
+        _make_text_parameter("kind", "What the runbook declares", "change", "read", "reboot", "packages"),
         _make_text_parameter("place", "Where it runs", "host", "console"),
         _make_text_parameter("user", "Its user; empty: the operator's login"),
         replace(_make_text_parameter("folder", "Where it starts"), omit_default_from_plan=True),

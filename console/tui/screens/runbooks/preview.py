@@ -25,7 +25,13 @@ from console.change.values.action import ParameterValue
 from console.presentation.change_marks import mark_targets
 from console.presentation.field_names import name_fields_in_stages
 from console.presentation.rows import Row, Section
-from console.presentation.runbooks import present_commands, present_files, present_limits, present_machines
+from console.presentation.runbooks import (
+    present_commands,
+    present_files,
+    present_hosts,
+    present_limits,
+    present_machines,
+)
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
@@ -409,6 +415,7 @@ class RunbookPreviewScreen(Form[None]):
         limits = [row._replace(value=f"· {row.value}") for row in present_limits(self._runbook)]
         sections = (
             Section("Files", present_files(stages or ())),
+            Section("Updates", present_hosts(stages or ())),
             Section("Commands", present_commands(stages or ())),
             Section("Machines, in this order", self._machine_rows),
             Section("When to use it", limits),

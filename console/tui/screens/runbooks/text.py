@@ -21,7 +21,14 @@ from console.presentation.field_names import name_fields, name_fields_in_plan
 from console.presentation.lines import capitalize
 from console.presentation.plans import present_check
 from console.presentation.progress import present_steps
-from console.presentation.runbooks import describe_event, describe_position, describe_stage
+from console.presentation.rows import Section
+from console.presentation.runbooks import (
+    describe_event,
+    describe_position,
+    describe_stage,
+    present_machine_results,
+    present_package_changes,
+)
 from console.presentation.short_plan import present_short_plan
 from console.tui import shell_command as shell
 from console.tui.runbook_driver import RunbookDriver
@@ -29,6 +36,7 @@ from console.tui.screens.plan.run import draw_event
 from console.tui.screens.plan.text import draw_lines, draw_plan
 from console.tui.screens.runbooks.stages import BEGUN_CELL, STOPPED_CELL, ActiveStage
 from console.tui.widgets import styles
+from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import (
     Cell,
     draw_heading,
@@ -40,7 +48,7 @@ from console.tui.widgets.styled_text import (
 
 PAUSED_CELL = Cell("▲ paused", styles.WARNING)
 FAILED_CELL = Cell("■ problem", styles.DOWN)
-KINDS_SHOWN_ELSEWHERE = ("stage", "plan", "done", "finished", "stopped")
+KINDS_SHOWN_ELSEWHERE = ("stage", "plan", "output", "done", "finished", "stopped")
 MAX_EVENTS = 60
 MAX_PROBLEM_LINES = 5
 MAX_RUNNING_LINES = 6
@@ -158,7 +166,7 @@ def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int)
         return []
     lines = [BLANK_LINE, draw_paragraph(" ", capitalize(task.fill_placeholders(describe_stage(task.stage))), width)]
     if snapshot is None or not (condition := task.stage.check or task.stage.wait):
-        return lines
+        return [*lines, *_draw_output(driver, width, MAX_RUNNING_LINES)]
     check = check_condition(condition, snapshot, task, driver.run.progress)
     mark = Cell(" ● ", styles.UP) if check.ok else Cell(" ► ", styles.CHANGING)  # the run decides if it is a problem
     return [*lines, draw_paragraph(mark, present_check(check, is_brief=True).value, width)]
@@ -207,6 +215,11 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
     else:
         notes = [capitalize(driver.events[0][1].message)] if driver.events else []
         hint = "Changes of earlier stages remain until they are rolled back. To resume or roll back: Esc, then u."
+    machines = progress.machines.list_rows()
+    sections = (
+        Section("Machines", present_machine_results(machines)),
+        Section("Packages", present_package_changes(machines)),
+    )
     return [
         draw_paragraph(
             status, f"{'in' if progress.is_finished else 'after'} {duration}.", width, styles.BOLD, indent=3
@@ -216,6 +229,7 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
         *(draw_warning(warning, width) for warning in warnings),
         BLANK_LINE,
         draw_paragraph("   ", hint, width),
+        *(line for section in sections if section.rows for line in (BLANK_LINE, *draw_sections([section], width))),
     ]
 
 

@@ -17,9 +17,9 @@ class CommandLine(Terminal):
     def __init__(self, operator: Operator, line: str) -> None:
         super().__init__(operator.make_command("sh", "-c", line))
 
-    def finish(self, answers: Mapping[str, str], exit_code: int = 0) -> None:
+    def finish(self, answers: Mapping[str, str], exit_code: int = 0, timeout_s: float = COMMAND_TIMEOUT_S) -> None:
         """Answer each question by the pattern of its start. Any other question fails, as does another exit code."""
-        ends_s = time.monotonic() + COMMAND_TIMEOUT_S
+        ends_s = time.monotonic() + timeout_s
         while (has_read := self.read(QUESTION_PAUSE_S)) or self.process.poll() is None:
             assert time.monotonic() < ends_s, self.output
             if not has_read and self.output.endswith(": "):

@@ -68,7 +68,8 @@ async def patch_all_hosts(site: Site) -> list[str]:
 
     Without `keep-away`, db1 would call an election after its reboot, which it sometimes loses while clients write.
     """
-    command = f"watchkeeper runbook run rolling-patch --param keep-away=yes --reason patch --confirm {CLUSTER}"
+    parameters = "--param keep-away=yes --param balancers=none"
+    command = f"watchkeeper runbook run rolling-patch {parameters} --reason patch --confirm {CLUSTER}"
     argv = site.alice.make_command("script", "-qec", command, "/dev/null")
     process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE, start_new_session=True)
     patched = []

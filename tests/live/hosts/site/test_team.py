@@ -77,13 +77,13 @@ async def test_rolling_patch_is_killed_at_each_kind_of_stage_and_finished_by_the
     kills = (
         *(
             ("2", ""),
-            ("4/app2/1", "proved"),
-            ("4/app2/2", ""),
-            ("4/app2/3", ""),
-            ("4/app2/5", "proved"),
-            ("4/app2/6", ""),
+            ("5/app2/1", "proved"),
+            ("5/app2/2", ""),
+            ("5/app2/3", ""),
+            ("5/app2/5", "proved"),
+            ("5/app2/6", ""),
         ),
-        *((f"5/{primary}/1", "proved"), (f"5/{primary}/2", "")),
+        *((f"6/{primary}/1", "proved"), (f"6/{primary}/2", "")),
     )
     arguments = (*PATCH, f"only=app2,{primary}", "--param", "absence=10s")
     with site.make_clients() as clients:
@@ -103,9 +103,10 @@ async def test_rolling_patch_is_killed_at_each_kind_of_stage_and_finished_by_the
         "1",
         "2",
         "3",
-        *(f"4/app2/{number}" for number in range(1, 7)),
-        *(f"5/{primary}/{number}" for number in range(1, 8)),
-        "6",
+        "4",
+        *(f"5/app2/{number}" for number in range(1, 7)),
+        *(f"6/{primary}/{number}" for number in range(1, 8)),
+        "7",
     ]
     assert [record["detail"]["stage"] for record in records if record["event.kind"] == "runbook.ended"] == stages
     report = (await other.succeed("runbook", "report", attempt.run)).stdout
@@ -116,7 +117,7 @@ async def test_rolling_patch_is_killed_at_each_kind_of_stage_and_finished_by_the
     record_property("requests", clients.request_count)
 
 
-@pytest.mark.parametrize("kill", [("2", ""), ("4/app2/1", "proved"), ("4/app2/3", ""), ("4/app2/4", "")], ids=str)
+@pytest.mark.parametrize("kill", [("2", ""), ("5/app2/1", "proved"), ("5/app2/3", ""), ("5/app2/4", "")], ids=str)
 async def test_the_other_user_rolls_it_back(site: Site, kill: tuple[str, str]) -> None:
     await site.prepare(make_cluster_file(site.layout) + SAFETY)
     with site.make_clients() as clients:
@@ -136,7 +137,7 @@ async def test_an_altered_document_executes_nothing_and_one_of_two_takeovers_run
 
     await site.prepare(make_cluster_file(site.layout) + SAFETY)
     since_s, query = time.time(), {"_id": "shared/run/0"}
-    killed = await run_runbook(site.alice, *PATCH, "only=app2", kill_at=("4/app2/2", ""))
+    killed = await run_runbook(site.alice, *PATCH, "only=app2", kill_at=("5/app2/2", ""))
     command = ("runbook", "resume", killed.run, "--take-over", "--roll-back", "--confirm", CLUSTER)
     [document] = site.database.run({"find": "lease", "filter": query}, "watchkeeper")["cursor"]["firstBatch"]
     content = b"".join(document["content"])

@@ -26,6 +26,7 @@ pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1200), pytest.mark.parametr
 PATCH = ("runbook", "run", "rolling-patch", "--reason=test", f"--param=command={UPDATE_COMMANDS['apt-get']}")
 INSTALLED_ONCE = ["began", "ended", "2"]
 RUN_PATTERN = re.compile(r"runbook (?:resume|report) (\w{8})")
+FIND_UNIT_CONDITIONS = "find /run/systemd/system -name 'watchkeeper-command-*'"
 SECRET = "Planted1"
 RUNBOOK = """
 title = "t"
@@ -129,6 +130,8 @@ def test_the_update_outlives_its_connection_and_its_console(site: SmallSite) -> 
     with hold_update(site, "pw2", cluster) as terminal:
         terminal.send_signal(signal.SIGKILL)
     finish_update(site, "pw2")
+    assert site.run("pw2", "cat /var/log/sample-services").split() == ["inactive", "inactive"]
+    wait_until("no unit is kept stopped", lambda: not site.run("pw2", FIND_UNIT_CONDITIONS))
     journal = asyncio.run(site.alice.succeed("journal", "export")).stdout
     run_id = re.findall(r'"runbook_run": ?"(\w{8})"', journal)[-1]
     site.type_line(f"watchkeeper runbook resume {run_id}", {"Type yes": "yes", f"Type {cluster}": cluster})
@@ -155,7 +158,9 @@ def test_a_bad_command_ends_with_a_clear_message_on_the_first_machine(site: Smal
     for problem, argv in cases.items():
         output = run_command(site, argv, timeout_s=5 if argv[0] == "sleep" else 100, exit_code=5)
         assert problem in output
-        report = asyncio.run(site.alice.succeed("runbook", "report", RUN_PATTERN.findall(output)[-1])).stdout
+        report = asyncio.run(
+            site.alice.succeed("runbook", "report", RUN_PATTERN.findall(output)[-1], "--details")
+        ).stdout
         assert SECRET not in output + report
     journal = asyncio.run(site.alice.succeed("journal", "export")).stdout
     assert set(re.findall(r"started on (pw\d)", journal)) == {"pw1"}

@@ -1,0 +1,155 @@
+"""Reads what a stage has really done to its host: which packages have changed, and which kernel runs after a reboot.
+
+1. The packages are listed before each command that may change a host, and before a manual task that installs some.
+   They are compared after it, also if it has failed.
+2. After the proposed command, the updates that are still pending are read. Any that is not held back is a doubt.
+3. So is a reboot after which the newest kernel does not run.
+"""
+
+from collections.abc import Sequence
+from itertools import batched, zip_longest
+
+from console.base.secrets import hide_secrets
+from console.change.journal import events
+from console.change.runbook.commands import is_lab
+from console.change.runbook.conditions import HOST_ANSWERS_CONDITION, HOST_REBOOTED_CONDITION
+from console.change.runbook.context import RunbookContext
+from console.change.runbook.operator import StageTask, find_task
+from console.change.runbook.package_lists import pack_packages
+from console.change.runbook.patch_hosts import is_proposed_command, list_names, warn_of_own_machine
+from console.change.runbook.tables import CONSOLE_PLACE
+from console.change.runbook.target import check_condition
+from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.packages import PendingUpdate, UpdateState
+from console.cluster.snapshot.questions import RebootNeedQuestion
+from console.ports.protocols import Refused, ShellError
+from console.watch.inspection.kernels import get_host_boot
+
+MAX_PACKAGES_PER_RECORD = 200
+
+
+class PatchObserver:
+    """Records its readings, and lets none of them fail a stage. Its methods raise JournalError."""
+
+    def __init__(self, context: RunbookContext) -> None:
+        self._context = context
+        self._session = context.session
+        self._machines = context.progress.machines
+
+    async def list_packages(self, task: StageTask) -> None:
+        """Before the work of a stage. A machine is listed once, so that all comparisons add up."""
+        for machine, node in self._list_changed_hosts(task).items():
+            packages = None
+            problem = None
+            if self._machines.get_work(machine).known_packages is None:
+                try:
+                    packages = pack_packages(await self._session.plugins.get_command_port().read_packages(node))
+                except Refused as error:
+                    problem = hide_secrets(str(error))
+            listed = events.PackagesListed(stage=task.key, machine=machine, packages=packages, message=problem)
+            await self._context.record(listed)
+
+    async def compare_packages(self, task: StageTask) -> None:
+        """After the work of a stage (rules 1 and 2)."""
+        for machine, node in self._list_changed_hosts(task).items():
+            await self._record_changes(task.key, machine, node)
+            command = task.stage.command
+            text = task.fill_placeholders(command) if isinstance(command, str) else ""
+            if task.stage.packages and is_proposed_command(self._session.snapshot, node, text):
+                await self._record_updates(task.key, machine, node)
+
+    async def judge_reboot(self, task: StageTask, *, has_rebooted: bool = False) -> None:
+        """After a stage that reboots or is left out, and when a host answers again (rule 3)."""
+        progress = self._context.progress
+        follows_reboot = task.stage.wait == HOST_ANSWERS_CONDITION and progress.runbook.expects_reboots
+        if not (task.stage.reboot or follows_reboot):
+            return
+        snapshot = self._session.snapshot
+        has_rebooted = has_rebooted or check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress).ok
+        for machine, node in self._find_hosts(task.nodes[:1]).items():
+            known = self._machines.get_work(machine).reboot
+            if has_rebooted and not (known and known.has_rebooted and not known.has_failed):
+                await self._context.record(await self._read_kernel(task.key, machine, node))
+            elif not has_rebooted and (known is None or (task.stage.reboot and not known.has_rebooted)):
+                question = RebootNeedQuestion(node)
+                if not snapshot.has_recent_answer(question):
+                    await self._session.poller.inspect(question)
+                need = self._session.snapshot.get_inspection(question)
+                await self._context.record(make_omitted_reboot_record(task.key, machine, need))
+
+    def warn_before_reboot(self, task: StageTask) -> str | None:
+        """What to do after it, if this stage reboots the machine of the console."""
+        progress = self._context.progress
+        hosts = self._find_hosts(task.nodes[:1] if task.stage.reboot else ())
+        return warn_of_own_machine(progress.runbook, task.values, self._session.snapshot, hosts, progress.id)
+
+    def _list_changed_hosts(self, task: StageTask) -> dict[str, str]:
+        stage = task.stage
+        if stage.command and not stage.read_only and stage.on != CONSOLE_PLACE:
+            return self._find_hosts(task.list_action_targets(self._session.snapshot))
+        written = find_task(self._context.progress, task.key)  # a command that sudo refuses is a manual task now
+        is_for_packages = stage.manual and written and written.stage.packages
+        return self._find_hosts(task.nodes[:1]) if is_for_packages else {}
+
+    def _find_hosts(self, names: Sequence[str]) -> dict[str, str]:
+        """Each node by its machine. A lab has no packages and no reboots."""
+        snapshot = self._session.snapshot
+        nodes = filter(None, map(snapshot.find_node, () if is_lab(snapshot) else names))
+        return {self._machines.name_machine(node): node.name for node in nodes if node.has_shell}
+
+    async def _record_changes(self, key: str, machine: str, node: str) -> None:
+        work = self._machines.get_work(machine)
+        try:
+            if (before := work.known_packages) is None:
+                raise Refused((work.listing and work.listing.message) or "the former list is not in the journal")
+            after = await self._session.plugins.get_command_port().read_packages(node)
+        except Refused as error:
+            problem = hide_secrets(str(error))
+            await self._context.record(events.PackagesCompared(stage=key, machine=machine, message=problem))
+            return
+        parts = (
+            batched(sorted(own), MAX_PACKAGES_PER_RECORD, strict=False) for own in (after - before, before - after)
+        )
+        for added, removed in list(zip_longest(*parts, fillvalue=())) or [((), ())]:
+            await self._context.record(
+                events.PackagesCompared(stage=key, machine=machine, added=added, removed=removed)
+            )
+
+    async def _record_updates(self, key: str, machine: str, node: str) -> None:
+        try:
+            updates = await self._session.plugins.get_command_port().read_updates(node)
+        except Refused as error:
+            await self._context.record(events.UpdatesRead(stage=key, machine=machine, message=hide_secrets(str(error))))
+        else:
+            await self._context.record(make_updates_record(key, machine, updates))
+
+    async def _read_kernel(self, key: str, machine: str, node: str) -> events.RebootJudged:
+        try:
+            kernels = await get_host_boot(self._session.plugins, node).read_kernels()
+        except (Refused, ShellError) as error:
+            message = f"yes, but its kernel is unknown: {hide_secrets(str(error))}"
+            has_failed = True
+        else:
+            has_failed = kernels.next not in ("", kernels.running)
+            message = f"yes, kernel {kernels.running or 'unknown'} runs"
+            message += f", but {kernels.next} is installed" if has_failed else ""
+        return events.RebootJudged(
+            stage=key, machine=machine, message=message, has_rebooted=True, has_failed=has_failed
+        )
+
+
+def make_updates_record(key: str, machine: str, updates: Sequence[PendingUpdate]) -> events.UpdatesRead:
+    pending = list_names(updates, UpdateState.INSTALLABLE, UpdateState.BLOCKED)
+    return events.UpdatesRead(stage=key, machine=machine, pending=pending, held=list_names(updates, UpdateState.HELD))
+
+
+def make_omitted_reboot_record(key: str, machine: str, need: Inspection) -> events.RebootJudged:
+    """For a machine that was not rebooted, from the answer to a RebootNeedQuestion."""
+    result = need.verification
+    if result and result.is_passed is False:
+        return events.RebootJudged(stage=key, machine=machine, message=f"no, but due ({result.detail})", is_due=True)
+    if result and result.is_passed:
+        message = "no (only the kernel was compared)" if result.is_assumed else "not due"
+        return events.RebootJudged(stage=key, machine=machine, message=message)
+    message = f"no, but it may be due ({result.detail if result else need.problem})"
+    return events.RebootJudged(stage=key, machine=machine, message=message)
