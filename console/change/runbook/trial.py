@@ -22,7 +22,7 @@ from console.change.runbook.context import RunbookContext
 from console.change.runbook.error import StageError
 from console.change.runbook.operator import StageTask, find_task
 from console.cluster.availability.regression import ServiceOutcomes
-from console.cluster.availability.returned_server import MIN_TRIAL_REQUESTS, ReturnedServer, Trial
+from console.cluster.availability.returned_server import FULL_TRIAL_REQUESTS, MIN_TRIAL_REQUESTS, ReturnedServer, Trial
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 
 READ_INTERVAL_S = 0.5
@@ -56,7 +56,8 @@ class _Trial:
 
     def has_passed(self, snapshot: Snapshot) -> bool:
         """Whether it has served as its peers do in this period. Errors that they all have do not count against it."""
-        result = self.period.judge(snapshot)
+        has_had_its_time = time.monotonic() - self.began_s >= MAX_QUIET_WAIT_S
+        result = self.period.judge(snapshot, MIN_TRIAL_REQUESTS if has_had_its_time else FULL_TRIAL_REQUESTS)
         traffic = self.period.count_requests(snapshot)
         if result is not Trial.UNDECIDED:
             return result is Trial.PASSED

@@ -26,6 +26,7 @@ from operator import itemgetter
 
 from msgspec.structs import replace
 
+from console.cluster.availability.backlog import Backlog, count_open
 from console.cluster.availability.counters import ZERO_COUNTERS, count_between, have_counters_fallen
 from console.cluster.availability.late_errors import MAX_WAIT_ON_DOWN_SERVER_S, LateErrorCounter
 from console.cluster.availability.scattered_errors import MAX_PERIOD_S
@@ -72,6 +73,9 @@ class TrafficMeter:
         self.delay = Traffic()
         """The intervals in a row in which most requests have waited."""
         self.delayed_intervals = 0
+        self.backlog: Backlog | None = None
+        self.hanging: Traffic | None = None
+        """The waiting requests of a server whose backlog is a fault."""
         self.usual_ms = 0.0
         """The response time with which the latest interval was compared."""
         self.symptom: Symptom | None = None
@@ -176,6 +180,7 @@ class TrafficMeter:
         self._last_minute_s = 0.0
         self.recent = Traffic()
         self.due_failures = Traffic()
+        self.backlog = None
         self._end_delay()
 
     def count_new_answers(self, part: PoolMember, *, reloaded: bool) -> Traffic:
@@ -210,7 +215,17 @@ class TrafficMeter:
         self._count_due_failures(part)
         self._drop_ended_errors()
         self._shorten_window()
+        self._follow_backlog(interval)
         return True
+
+    def _follow_backlog(self, interval: Traffic) -> None:
+        """A stall of all requests is a `delay`. Its requests must not seem to be a backlog when it has ended."""
+        if self.backlog is None and interval.unanswered_requests <= 0:
+            return
+        self.backlog = self.backlog or Backlog()
+        self.backlog.add(interval)
+        if self.backlog.has_ended or (self.symptom and not self.recent.served_in_time):
+            self.backlog = None
 
     def _excuse_errors(self, interval: Traffic) -> Traffic:
         """The mean time of such an interval includes their waits, and says nothing about the other answers."""
@@ -238,7 +253,7 @@ class TrafficMeter:
         due = self.due_failures
         overdue = due - (latest.fail_refusals(due.failed_refusals, due.failed_redirects) - latest)
         self.correct_intervals()
-        if self.due_failures.turned_away > _count_open(part):  # they are older than the last minute
+        if self.due_failures.turned_away > count_open(part):  # they are older than the last minute
             self.due_failures = Traffic()
         self.overdue_failures = overdue - self.due_failures
 
@@ -302,7 +317,7 @@ class TrafficMeter:
                 self._end_delay()
         elif self.delayed_intervals:
             self.delay = join_periods([self.delay, interval])
-            if self.count_waiting() and _count_open(part) and not self.delay.delayed:
+            if self.count_waiting() and count_open(part) and not self.delay.delayed:
                 return replace(interval, longest_wait_s=self.delay.window_s)
         return interval
 
@@ -331,7 +346,7 @@ class TrafficMeter:
         too_young_s = max(0.0, MIN_DELAY_MS / 1000 - interval.window_s / 2)
         arrivals_per_s = (interval.answered + interval.unanswered_requests) / interval.window_s
         too_young = round(too_young_s * arrivals_per_s)
-        return min(interval.succeeded, max(1, _count_open(self._reading) - too_young))
+        return min(interval.succeeded, max(1, count_open(self._reading) - too_young))
 
     def _is_backlog_growing(self) -> bool:
         """Whether clearly more requests arrive than are answered.
@@ -374,19 +389,17 @@ class TrafficMeter:
         self.recent = join_periods(self.intervals)
 
     def count_waiting(self) -> int:
-        """The open requests that belong to the delay."""
-        open_count = _count_open(self._reading) if self.delayed_intervals else 0
+        """The open requests that belong to the backlog or the delay."""
+        if self.hanging:
+            return self.hanging.waiting
+        open_count = count_open(self._reading) if self.delayed_intervals else 0
         return open_count if self.delay.delayed else min(open_count, self.delay.count(Symptom.WAITING))
 
 
 def _choose_max_calm_s(part: PoolMember | Route) -> float:
     """For how long a delay lasts without new requests and without answers."""
-    if not _count_open(part):
+    if not count_open(part):
         return RATE_WINDOW_S
     if isinstance(part, Route) or part.serving:
         return MAX_WINDOW_S
     return MAX_WAIT_ON_DOWN_SERVER_S if is_out_by_check(part) else RATE_WINDOW_S
-
-
-def _count_open(part: PoolMember | Route) -> int:
-    return (part.sessions or 0) + (part.queue if isinstance(part, PoolMember) else 0)

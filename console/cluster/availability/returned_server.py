@@ -6,8 +6,8 @@
 3. If it serves some requests, each of its backends needs another server in service, because some are better than none.
 4. Without counters, it fails if requests have got worse since its return.
 5. Its 4xx answers and redirects have failed if refusals.py says so. Until that is decided, it has not passed.
-6. It has passed when it has served some requests, and its other outcomes are few, or are refusals that its peers
-   have as well.
+6. It has passed when it has served enough requests, and its other outcomes are few, or are refusals that its peers
+   have as well. Requests that stay open only on this server may hang, so it has not passed while it has them.
 
 Example: after `ready app2`, app2 fails 4 of 4 requests and the others none of 9, so app2 fails its clients. If the
 others fail all 9 too, it does not, by rule 2.
@@ -16,13 +16,17 @@ others fail all 9 too, it does not, by rule 2.
 from enum import Enum, auto
 
 from console.base.values.immutable import Immutable
+from console.cluster.availability.backlog import MIN_HANGING_SHARE, has_most_open_requests
 from console.cluster.availability.proved_service import count_since, index_entries
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions, list_worse_outcomes
 from console.cluster.snapshot import PoolMember, Snapshot, Symptom, Traffic
 from console.cluster.snapshot.outcomes import add_up
 
+FULL_TRIAL_REQUESTS = 12
+"""A server that fails half of its requests serves so many in a row in one trial of 4,096."""
 MIN_TRIAL_REQUESTS = 3
-"""So many successes, and as many more for each other outcome, show that a returned server works."""
+"""So many successes must do on a site with few clients. Each other outcome needs as many more."""
+MIN_OPEN_REQUESTS = 2
 USUAL_REFUSAL_FACTOR = 1.5
 """A server that refuses at most this many times as often as its peers refuses as they do."""
 
@@ -47,25 +51,25 @@ class ReturnedServer(Immutable, kw_only=True):
         """What its clients have got since its return."""
         return self._count(self._list_entries(snapshot))
 
-    def judge(self, snapshot: Snapshot) -> Trial:
-        """The result so far. A server that has passed can still fail later."""
+    def judge(self, snapshot: Snapshot, needed_count: int = FULL_TRIAL_REQUESTS) -> Trial:
+        """The result so far, if a pass needs that many successes. A server that has passed can still fail later."""
         if self.describe_failure(snapshot):
             return Trial.FAILED
         entries = self._list_entries(snapshot)
         own = self._count(entries)
-        if own.served < MIN_TRIAL_REQUESTS or _has_undecided_refusals(entries):
+        if own.served < needed_count or _has_undecided_refusals(entries) or self._may_hang(snapshot, entries):
             return Trial.UNDECIDED
         usual = self._count(self._list_peers(snapshot, entries))
         usual_share = (usual.refused + usual.redirected) / max(1, usual.succeeded)
         usual_count = min(own.refused + own.redirected, USUAL_REFUSAL_FACTOR * usual_share * own.succeeded)
         other_count = own.attempts - own.served - usual_count
-        return Trial.PASSED if own.served >= MIN_TRIAL_REQUESTS * (1 + other_count) else Trial.UNDECIDED
+        return Trial.PASSED if own.served >= needed_count + MIN_TRIAL_REQUESTS * other_count else Trial.UNDECIDED
 
     def has_bad_signs(self, snapshot: Snapshot) -> bool:
         """Whether an undecided trial has more against it than too few requests, so that waiting will decide it."""
         entries = self._list_entries(snapshot)
         own = self._count(entries)
-        if own.failed or own.retried or _has_undecided_refusals(entries):
+        if own.failed or own.retried or _has_undecided_refusals(entries) or self._may_hang(snapshot, entries):
             return True
         refuses_many = 4 * own.served < 3 * own.succeeded
         # A request that hangs is counted as an error only at the load balancer's timeout.
@@ -104,7 +108,14 @@ class ReturnedServer(Immutable, kw_only=True):
         if symptom is Symptom.ERRORS:
             return f"{self.name} has failed {own.failed} of its {own.answered} requests"
         # A few retries or open requests are normal, so the usual rules for symptoms must confirm them.
-        return outcomes.faults.get(self.name, "") if symptom else ""
+        return outcomes.faults.get(self.name, "") if symptom or self._may_hang(snapshot, entries) else ""
+
+    def _may_hang(self, snapshot: Snapshot, entries: list[PoolMember]) -> bool:
+        """Whether some of its requests are still open, and hardly any of its peers' are."""
+        own = self._count(entries)
+        if own.unanswered_requests < max(MIN_OPEN_REQUESTS, MIN_HANGING_SHARE * own.attempts):
+            return False
+        return any(has_most_open_requests(entry, self._list_peers(snapshot, [entry])) for entry in entries)
 
     def _list_entries(self, snapshot: Snapshot) -> list[PoolMember]:
         server = snapshot.find_app_server(self.name)

@@ -18,6 +18,8 @@ is only for the answers of the load balancer itself.
 9. The errors of a backend end with those of its servers. Otherwise they would outlive their cause, and seem shared.
 10. Errors that are refusals last until the server serves again. At a few requests a second, it is chance how many of
     them a window has.
+11. A server on which only a part of the requests hang has quick answers too. It keeps clients waiting if its open
+    requests pile up, and those of its peers do not (backlog.py).
 
 Example: a backend has served 60 requests in each window. If it now serves 60 and answers 60 more with 404, a scanner
 has arrived, and there is no symptom. If it serves 20 and answers 40 with 429, it has refusals by rule 3.
@@ -105,6 +107,7 @@ def _keeps_clients_waiting(meter: TrafficMeter) -> bool:
 
 def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: Symptom | None) -> Symptom | None:
     """Set the symptom of each server; return that of the backend, unless a slow outlier explains it."""
+    _judge_backlogs(servers)
     suspicions = {meter: next(_list_suspicions(entry, meter, backend), None) for entry, meter in servers}
     serving = [meter for entry, meter in servers if entry.serving and not entry.backup]
     window_s = max((meter.recent.window_s for meter, symptom in suspicions.items() if symptom), default=0.0)
@@ -115,6 +118,8 @@ def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: S
         symptom = None if is_spreading and not meter.symptom else suspicions[meter]
         if meter.keeps_refusing:
             set_symptom(meter, Symptom.ERRORS)
+        elif meter.hanging and symptom not in ERROR_SYMPTOMS:
+            set_symptom(meter, Symptom.WAITING)
         elif not _does_stall_continue(entry, meter, symptom, peers):
             set_symptom(meter, symptom if symptom and _is_confirmed(meter, symptom, peers, backend) else None)
     if backend is not Symptom.WAITING:
@@ -127,6 +132,14 @@ def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: S
     for meter in (meter for entry, meter in servers if entry.serving and entry.sessions):
         meter.symptom = meter.symptom or backend
     return backend
+
+
+def _judge_backlogs(servers: Sequence[tuple[PoolMember, TrafficMeter]]) -> None:
+    """Set `hanging` of each server (rule 11)."""
+    answering = [entry for entry, meter in servers if entry.serving and meter.recent.served_in_time]
+    for entry, meter in servers:
+        peers = (other for other in answering if other is not entry)
+        meter.hanging = meter.backlog.measure(entry, peers) if meter.backlog and entry.serving else None
 
 
 def _is_spreading(symptom: Symptom, peers: Sequence[TrafficMeter]) -> bool:
@@ -263,7 +276,7 @@ def _do_all_give_up(traffic: Traffic) -> bool:
 
 def is_recovering(meter: TrafficMeter) -> bool:
     """Whether so many requests have been served since the last bad outcome that three more would have been expected."""
-    if meter.scattered_for_s or meter.keeps_refusing:
+    if meter.scattered_for_s or meter.keeps_refusing or meter.hanging:
         return False
     symptom = meter.symptom
     if symptom is None or symptom is Symptom.WAITING:

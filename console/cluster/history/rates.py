@@ -353,10 +353,12 @@ def _apply_meter[PartT: (PoolMember, Route)](
     has_signs |= meter.has_undecided_refusals
     values["fault"] = meter.symptom and meter.symptom.fault
     period_s = MAX_WINDOW_S if meter.keeps_refusing and not recent.failed else meter.scattered_for_s
+    traffic = meter.sum_beyond_window(period_s) if period_s > recent.window_s else recent
     values["traffic"] = replace(
-        meter.sum_beyond_window(period_s) if period_s > recent.window_s else recent,
+        traffic,
         unanswered_requests=max(0, recent.unanswered_requests),
         waiting=meter.count_waiting(),
+        longest_wait_s=(meter.hanging or traffic).longest_wait_s,
         succeeded_per_s=meter.latest.served_in_time / max(1.0, meter.latest.window_s),
         symptom=meter.symptom,
         is_recovering=is_recovering(meter),

@@ -3,11 +3,43 @@
 import pytest
 
 from console.cluster.availability.returned_server import ReturnedServer, Trial
-from tests.cluster.availability.site import QUICK, Site
+from tests.cluster.availability.site import QUICK, Site, summarize
 
 pytestmark = pytest.mark.thorough
 
 TIMEOUT = (504, 60.0)
+
+
+def send_with_hanging_share(site: Site, share: float) -> None:
+    """Each server gets a request, and that of app2 hangs by chance."""
+    for name in site.answers:
+        is_hanging = name == "app2" and site.random.random() < share
+        site.send(TIMEOUT if is_hanging else QUICK, server=name)
+
+
+@pytest.mark.parametrize("interval_s", [0.75, 0.15])
+@pytest.mark.parametrize("seed", range(4))
+def test_a_server_on_which_half_of_the_requests_hang_never_passes_and_fails_before_any_timeout(
+    seed: int, interval_s: float
+) -> None:
+    site = Site(seed=seed)
+    site.users_per_s = 0
+    server = ReturnedServer(name="app2", before=site.run(5)[-1])
+    site.repeat(interval_s, lambda: send_with_hanging_share(site, 0.5))
+    snapshots = site.run(30)
+    assert Trial.PASSED not in map(server.judge, snapshots)
+    assert {server.judge(snapshot) for snapshot in snapshots[14:]} == {Trial.FAILED}
+    assert {summarize(snapshot)[1] for snapshot in snapshots[14:]} == {"partly waiting"}
+    assert snapshots[-1].availability.requests.traffic.waiting >= 10
+
+
+def test_a_few_successes_are_no_pass() -> None:
+    site = Site()
+    site.users_per_s = 0
+    server = ReturnedServer(name="app2", before=site.run(5)[-1])
+    site.repeat(1.0, lambda: send_with_hanging_share(site, 0.0))
+    assert server.judge(site.run(5)[-1]) is Trial.UNDECIDED
+    assert server.judge(site.run(10)[-1]) is Trial.PASSED
 
 
 @pytest.mark.parametrize(("hanging", "is_in_doubt"), [(("app2",), True), (("app1", "app2", "app3"), False)])
