@@ -192,7 +192,7 @@ class TrialRepair:
         await self._context.record(started)
         async for run_event in run.follow():
             if run_event.choices:
-                run.stop("the runbook, because nobody may be there to answer")
+                run.stop("the runbook, because its question may get no answer")
             else:
                 yield RunbookEvent(kind="event", task=task, action_event=run_event)
         if await run.wait() is not Outcome.DONE:
