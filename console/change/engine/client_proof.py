@@ -275,7 +275,8 @@ def _explain_missing_answers(snapshot: Snapshot) -> str:
         return f"and traffic inside {pluralize(count, 'open session')} is not counted"
     if any(entry.requests is None for entry in entries):
         return "no counters"
-    return "no new answers" if any(entry.sessions for entry in entries) else "no traffic"
+    has_traffic = snapshot.load.requests_per_s or any(entry.sessions for entry in entries)
+    return "no new answers" if has_traffic else "no traffic"
 
 
 def _choose_note(results: Sequence[ClientResult]) -> ClientResult:
