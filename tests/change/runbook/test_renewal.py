@@ -41,7 +41,8 @@ async def test_it_renews_where_tls_ends(
 ) -> None:
     equip_plugins(monkeypatch, tmp_path, role)
     async with open_site(tmp_path) as session:
-        stages = await session.read_and_dry_run(load_runbook(RENEWAL, NO_CONFIG), {})
+        runbook = load_runbook(RENEWAL, NO_CONFIG)
+        stages = await session.read_and_dry_run(runbook, runbook.default_values)
         assert [stage.message for stage in stages if stage.status == "refused"] == []
         assert {stage.plan.target for stage in stages if stage.plan} == set(order)
         run, events = await followed(await start_runbook(session, Says(do_manual_work), RENEWAL))
