@@ -5,6 +5,7 @@ No manager is asked. The processes of the unit are compared with those of the re
 1. A *worker* is any process but the main one, unless it is as small as a shell or `sleep`.
 2. Workers of one name keep ending if none of them is old, a young one has ended, and a newer one has followed it.
 3. The finding lasts until they stay: a worker has grown old, or none has been replaced for that time.
+4. One short reading may see no end. It then reports only that all workers are much newer than their manager.
 
 A pool that only renews some of its workers has old ones too, so rule 2 does not apply to it.
 """
@@ -14,6 +15,9 @@ import re
 import time
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
+from math import inf
+
+from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.facts import Fact
@@ -25,6 +29,8 @@ STATUS_PATTERN = re.compile(r"(\d+) \((.*)\) (?:\S+ ){19}(\d+) \d+ (\d+) .*")
 """ID, name, start and resident pages in /proc/PID/stat."""
 MIN_WORKER_BYTES = 8 * 2**20
 MAX_YOUNG_AGE_S = 30.0
+MAX_START_S = 10.0
+"""A manager starts its first workers within this time."""
 WATCH_S = 2.5
 """How long a first reading waits for the end of young workers. `check` gives all hosts only 5 s."""
 WATCH_INTERVAL_S = 0.5
@@ -44,6 +50,13 @@ class UnitWorkers(api.Immutable):
     uptime_s: float = 0.0
     main_process_id: int = 0
     workers: tuple[Worker, ...] = ()
+    main_started_s: float = inf
+
+    @property
+    def are_all_replaced(self) -> bool:
+        """Rule 4."""
+        since_s = max(self.main_started_s + MAX_START_S, self.uptime_s - MAX_YOUNG_AGE_S)
+        return bool(self.workers) and all(worker.started_s > since_s for worker in self.workers)
 
     def list_young(self) -> list[Worker]:
         """Those whose name no old worker has."""
@@ -62,13 +75,14 @@ class WorkersFact(Fact[UnitWorkers]):
     def parse(self, result: api.Completed) -> UnitWorkers:
         head, *lines = result.stdout.splitlines()
         uptime_s, ticks_per_s, page_bytes, main_id = map(float, head.split())
-        rows = (match.groups() for match in map(STATUS_PATTERN.fullmatch, lines) if match)
+        rows = [match.groups() for match in map(STATUS_PATTERN.fullmatch, lines) if match]
         workers = (
             Worker(int(id), name, int(ticks) / ticks_per_s)
             for id, name, ticks, pages in rows
             if int(id) != main_id and int(pages) * page_bytes >= MIN_WORKER_BYTES
         )
-        return UnitWorkers(uptime_s, int(main_id), tuple(workers))
+        main_started_s = next((int(ticks) / ticks_per_s for id, _, ticks, _ in rows if int(id) == main_id), inf)
+        return UnitWorkers(uptime_s, int(main_id), tuple(workers), main_started_s)
 
 
 class WorkerEnds:
@@ -109,16 +123,15 @@ async def find_crash_loop(commands: CommandRunner, unit: str, ends: WorkerEnds) 
     while ends.replaced_ago_s is None and ends.newest.list_young() and time.monotonic() + WATCH_INTERVAL_S < until_s:
         await asyncio.sleep(WATCH_INTERVAL_S)
         ends.add(await commands.read_fact(WorkersFact(unit)))
-    if (ago_s := ends.replaced_ago_s) is None:
-        return None
     name = unit.removesuffix(".service")
-    return api.Clue(
-        kind=api.ClueKind.EXIT,
-        source="kernel",
-        subject=name,
+    text = f"{name} is active, but has just replaced all its processes"
+    clue = api.Clue(kind=api.ClueKind.EXIT, source="kernel", subject=name, text=text, is_hidden_crash_loop=True)
+    if (ago_s := ends.replaced_ago_s) is None:
+        return clue if ends.newest.are_all_replaced else None
+    return replace(
+        clue,
         text=f"{name} is active, but its processes keep ending and restarting",
         at=datetime.now(UTC) - timedelta(seconds=ago_s),
         is_own_failure=True,
-        is_hidden_crash_loop=True,
         restart_count=1,
     )

@@ -52,7 +52,7 @@ class Clue(Immutable, kw_only=True):
     """The process ended by an error of its own, and not by a signal from outside."""
     is_running_again: bool = False
     is_hidden_crash_loop: bool = False
-    """Its processes keep ending, and a process manager within its service starts them again."""
+    """A process manager within its service has started its processes again. With `is_own_failure`, they keep ending."""
     restart_count: int = 0
     """How often the process was started again automatically before this end, whether or not it runs now."""
     open_files_limit: int | None = None

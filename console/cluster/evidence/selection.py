@@ -85,8 +85,11 @@ def _may_have_caused(run: HostFact, scope: Scope, snapshot: Snapshot) -> bool:
 
 
 def _can_be_cause(fact: HostFact, snapshot: Snapshot) -> bool:
-    """Where a program listens matters only if it is not reached, or cannot run. It may be behind a local proxy."""
-    if fact.kind != ClueKind.LISTENER:
+    """Where a program listens matters only if it is not reached, or cannot run. It may be behind a local proxy.
+
+    The same holds for workers that are only known to be new, because some pools start them on demand.
+    """
+    if fact.kind != ClueKind.LISTENER and not (fact.is_hidden_crash_loop and not fact.is_own_failure):
         return True
     parts = (part for name in fact.nodes for part in _list_parts_that_are_down(name, snapshot))
     nodes = filter(None, map(snapshot.find_node, fact.nodes))

@@ -80,3 +80,8 @@ def test_no_restart_is_advised_while_a_process_manager_keeps_restarting() -> Non
     silent = situations.hidden_crash_loop("")
     silent.entries["app2"].clear()
     assert suggest(silent).label == "find in the logs of the process manager on app2 why its processes end"
+
+
+def test_workers_that_are_only_new_explain_nothing_while_the_port_is_open() -> None:
+    situation = situations.one_server_fails().add_clue("app2", ClueKind.EXIT, "replaced", is_hidden_crash_loop=True)
+    assert situation.select().facts == ()

@@ -5,6 +5,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from console.api import Completed
 from plugins._logs.discovery import OPEN_FILES_SCRIPT
@@ -62,3 +63,9 @@ def test_only_files_that_are_written_as_logs_are_listed(tmp_path: Path) -> None:
     argv = ["sh", "-c", f'{setup}; sh -c "$1" sh shop >&9 & wait', "sh", f"systemctl() {{ echo /; }}\n{script}"]
     lines = subprocess.check_output(argv, cwd=tmp_path, text=True).splitlines()
     assert sorted(lines) == [f"log\t{tmp_path}/an error.log", f"log\t{tmp_path}/output"]
+
+
+def test_one_reading_shows_only_that_all_workers_are_newer_than_their_manager() -> None:
+    readings = [(read(1000, 995, 999), 10), (read(1000, 995, 999), 993), (read(1000, 20, 999), 10), (read(1000), 10)]
+    found = [replace(reading, main_started_s=start_s).are_all_replaced for reading, start_s in readings]
+    assert found == [True, False, False, False]
