@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from console.base.values.freshness import MAX_OBSERVATION_AGE_S, is_fresh
 from console.base.values.reason import ReasonCode, classify
 from console.base.values.text import join_names
+from console.change.actions.nodes.service import can_redirect_traffic
 from console.change.actions.pools.checks import check_health
 from console.change.operations.maintenance.versions import (
     check_all_versions,
@@ -196,7 +197,8 @@ def check_restart_is_impossible(snapshot: Snapshot, target: str, boot_id: str = 
     node = snapshot.find_node(target)
     reason = "the cluster file has no `service` for it"
     if node and node.has_service:
-        reason = node.start_stop_denial_reason
+        is_balancer = not can_redirect_traffic(snapshot, node)
+        reason = "its service may also run a load balancer" if is_balancer else node.start_stop_denial_reason
     return Check(name=f"restart of {target}", ok=bool(reason), actual=reason or "possible", expected="impossible")
 
 
