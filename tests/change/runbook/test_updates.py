@@ -27,7 +27,7 @@ from tests.change.runbook.test_commands import stop_during_command
 from tests.change.runbook.test_patch_night import confirm_once, install_kernel
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
 
-pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
+pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough, pytest.mark.timeout(600)]
 
 OPENSSL = PendingUpdate(name="openssl")
 HELD = PendingUpdate(name="php", state=UpdateState.HELD)

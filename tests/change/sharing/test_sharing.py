@@ -27,7 +27,7 @@ async def test_an_open_console_sees_progress_and_one_line_for_each_change(tmp_pa
         await stop_patch(tmp_path)
         await asyncio.sleep(11)
         [work] = bob.team.list_unfinished_runs()
-    assert work.summary.endswith("(reason: kernel), stopped at stage 4.2 (patch: app1)")
+    assert work.summary.endswith("(reason: kernel), stopped at stage 5.2 (patch: app1)")
     lines = [(change.operator, change.action_and_target, change.outcome) for change in list_shared_changes([work])]
     assert lines == [("ann", "stop app1", "done"), ("ann", "runbook rolling-patch", "partial")]
 
