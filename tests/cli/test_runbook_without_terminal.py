@@ -47,6 +47,14 @@ def test_an_unsafe_stage_is_accepted_only_by_its_name(tmp_path: Path, shop: Worl
     assert [member.votes for member in shop.config] == [1, 1, 1, 0]
 
 
+@pytest.mark.usefixtures("shop")
+def test_added_capacity_can_be_like_a_named_server(tmp_path: Path) -> None:
+    nodes = ("--param", "server=app4", "--param", "member=db4", "--param", "like=app1")
+    code, output = run(tmp_path, "runbook", "run", "add-capacity", *nodes, *CONFIRMED)
+    assert code == 0
+    assert "the backends of app1" in output
+
+
 def test_no_option_but_a_name_ends_the_hold_of_a_colleague(tmp_path: Path, shop: World) -> None:
     assert run(tmp_path, "run", "maint", "app2", "--reason", "wrong key", "--yes")[0] == 0
     shop.lease_store.holds["app2"] = replace(shop.lease_store.holds["app2"], owner="ann@bastion")
