@@ -65,6 +65,7 @@ from console.change.runbook.rollback import (
     explain_unchecked_change,
     find_starting_server,
     list_newest_changes,
+    list_obstructing_restarts,
     list_rollbacks,
     make_doubt_question,
 )
@@ -314,8 +315,10 @@ class RunbookRun:
         """Roll back in reverse order: an interrupted run as such, a completed one with the reverse action."""
         async for event in self._finish_command():
             yield event
-        records = read_change_records(self._context.journal, self.progress)
-        rollbacks = list_rollbacks(self.progress, records, self._context.session.snapshot)
+        session = self._context.session
+        for run_id in list_obstructing_restarts(self._list_rollbacks(), session.snapshot):
+            await session.close_run(run_id, "its runbook restores the files, and then repeats it")
+        rollbacks = self._list_rollbacks()
         try:
             for index, rollback in enumerate(rollbacks):
                 async for event in self._roll_back_one(rollback, rollbacks[:index]):
@@ -323,6 +326,10 @@ class RunbookRun:
         except RecheckRequested:
             async for event in self._roll_back():
                 yield event
+
+    def _list_rollbacks(self) -> list[PendingRollback]:
+        records = read_change_records(self._context.journal, self.progress)
+        return list_rollbacks(self.progress, records, self._context.session.snapshot)
 
     async def _roll_back_one(
         self, rollback: PendingRollback, earlier: Sequence[PendingRollback]

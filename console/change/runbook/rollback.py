@@ -161,15 +161,39 @@ def list_rollbacks(progress: RunbookProgress, records: Sequence[Record], snapsho
     """
     order = {key: index for index, key in enumerate(progress.reached_stages)}
     changes = list(_list_change_rollbacks(progress, records))
-    works = [*_list_work_rollbacks(progress, records, snapshot), *_list_repeated_actions(progress, records)]
+    works = [*_list_work_rollbacks(progress, records, snapshot), *_list_repeated_actions(progress, records, snapshot)]
     rollbacks = []
     for work in sorted(works, key=lambda work: order.get(work.key, 0), reverse=True):
         while changes and order.get(changes[0].key, 0) > order.get(work.key, 0):
             rollbacks.append(changes.pop(0))
         rollbacks.append(work)
     ordered = _move_repeats_after_restores([*rollbacks, *changes], snapshot)
+    replaced = {each.key for each in ordered if each.loads_files and _has_only_restarted(progress, records, each)}
+    ordered = [each for each in ordered if each.task or each.key not in replaced]
     ordered += list(_list_returns_of_failed_servers(progress, ordered, snapshot))
     return _complete_deployments(progress, records, ordered, snapshot)
+
+
+def list_obstructing_restarts(rollbacks: Sequence[PendingRollback], snapshot: Snapshot) -> Iterator[str]:
+    """The unfinished restarts that only restored files can cure. Unless closed, each blocks that restore."""
+    for index, each in enumerate(rollbacks):
+        is_restart = each.run_id and each.task and each.task.stage.action == "restart"
+        if is_restart and _find_first_work(rollbacks[:index], each, snapshot) is not None:
+            yield each.run_id
+
+
+def _has_only_restarted(progress: RunbookProgress, records: Sequence[Record], repeat: PendingRollback) -> bool:
+    """Whether its stage was a closed restart that took no node out itself, so that the repeat leaves nothing of it."""
+    run = find_run(records, progress.action_run_ids.get((repeat.key, repeat.nodes[0]), "")) if repeat.nodes else None
+    if run and _is_closed_restart(run):
+        with suppress(PlanDecodeError):
+            *_, before_last, _ = decode_plan(run.stored_plan).steps
+            return bool(before_last.op.stopped_service)  # no return follows its start
+    return False
+
+
+def _is_closed_restart(run: RunState) -> bool:
+    return run.action == "restart" and run.outcome is Outcome.CLOSED
 
 
 def _complete_deployments(
@@ -366,7 +390,9 @@ def _make_work_rollback(
     return replace(impossible, description=f"roll back '{title}'", task=reverse, is_work=True, leftover=leftover)
 
 
-def _list_repeated_actions(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
+def _list_repeated_actions(
+    progress: RunbookProgress, records: Sequence[Record], snapshot: Snapshot
+) -> Iterator[PendingRollback]:
     """The newest action of each node that has made its process load its files, also if that action has failed."""
     newest: dict[str, tuple[str, str]] = {}
     for (key, target), id in progress.action_run_ids.items():
@@ -374,7 +400,10 @@ def _list_repeated_actions(progress: RunbookProgress, records: Sequence[Record])
         if run is None or get_rolled_back_key(key) != key or not (run.has_sent_changes and _loads_files(run)):
             continue
         was_undone_by_rollback = progress.stage_outcomes.get(f"back/{key}/{target}") == "done"
-        if run.outcome.is_final and not (run.outcome is Outcome.ROLLED_BACK and was_undone_by_rollback):
+        node = snapshot.find_node(target)
+        if _is_closed_restart(run) and node and node.service_state is not ServiceState.RUNNING:
+            newest[target] = key, "start"
+        elif run.outcome.is_final and not (run.outcome is Outcome.ROLLED_BACK and was_undone_by_rollback):
             newest[target] = key, run.action if run.action in RELOADING_ACTIONS else "restart"
     for target, (key, action) in newest.items():
         yield PendingRollback(
@@ -449,7 +478,7 @@ def explain_needless_repeat(
     if not any(other.is_settled(progress) for other in restores):
         return "nothing was restored that it could load"
     node = snapshot.find_node(rollback.task.target) if rollback.task.stage.action else None
-    if node and node.service_state is ServiceState.STOPPED:
+    if node and node.service_state is ServiceState.STOPPED and rollback.task.stage.action != "start":
         return f"the service of {node.name} is stopped"
     return None
 

@@ -661,6 +661,10 @@ class StageRunner:
         self.trials.end_change(run.returned_server)
         if task.stage.runs_command:
             await self.command_folders.remove_recorded()
+        if outcome is Outcome.DONE and run.plan.action in copy_file.NAMES:
+            note = " (restored)" if run.plan.action == copy_file.RESTORE_NAME else ""
+            files = (f"{run.plan.parameters['to']}{note}",)
+            await self._context.record(events.MachineChanged(stage=task.key, machine=machine, files=files))
         if outcome is not Outcome.DONE or run.stopped_by_guard:
             self._reported_run_ids.add(run.id)
             raise (PlanOutdated if run.was_plan_outdated else StageError)(run.events[-1].message)

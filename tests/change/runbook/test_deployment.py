@@ -5,7 +5,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
+from console.api import Health, HealthView, Verb
+from console.change.operations.nodes import service_steps
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, RunbookEvent
@@ -14,6 +17,8 @@ from console.cluster.snapshot import Admin
 from console.presentation.runbooks import present_files
 from console.session import Session
 from plugins.memory import world
+from plugins.memory.balancer import MemoryHealth
+from plugins.memory.nodes import MemoryService
 from tests.change.runbook.deployed_files import EXAMPLE, NEW, OLD, SERVERS, DeployedFiles, simulate_files, write_example
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console, take_over
@@ -61,6 +66,7 @@ async def test_only_the_servers_with_another_file_are_touched_and_no_content_is_
     ]
     assert (run.progress.outcome, operator.asked, site.log) == ("done", [], ["copy app2", "start app2"])
     assert told(moments, "left out") == ["1/app1/1", "1/app3/1"]
+    assert run.progress.machines.get_work("app2").files == ["/etc/parse/config.json"]
     assert not [line for line in world(CLUSTER).command_log if "app1" in line or "app3" in line]
     assert [(command.user, command.folder) for command in site.commands.started] == [("parse", "/etc/parse")]
     digests = (hashlib.sha256(content).hexdigest()[:12] for content in (OLD, NEW))
@@ -81,6 +87,36 @@ async def test_a_rollback_restores_restarts_and_tests_also_the_server_that_has_r
     app1 = [key.rpartition("/")[2] for key in told(moments, "done") if key.startswith("back/1/app1")]
     test = [] if fails_before else ["test again"]
     assert app1 == ["app1 out again", "restore on app1", "repeat for app1", *test, "app1"]
+    assert {state for name in SERVERS for state in world(CLUSTER).get_admin_states(name)} == {Admin.READY}
+
+
+@pytest.mark.virtual_time(step_s=1.0)
+@pytest.mark.parametrize("service_ends", [False, True], ids=["under a process manager", "the service ends"])
+async def test_a_file_with_which_the_application_cannot_start_is_rolled_back(
+    tmp_path: Path, site: DeployedFiles, monkeypatch: pytest.MonkeyPatch, service_ends: bool
+) -> None:
+    look, turn = MemoryHealth.look, MemoryService.turn
+
+    async def look_at_broken_server(check: MemoryHealth, server: str, address: str, port: int | None) -> HealthView:
+        view = await look(check, server, address, port)
+        is_broken = server == "app2" and site.loaded[server] == NEW
+        return replace(view, health=Health.DOWN, reason="connection refused") if is_broken else view
+
+    async def turn_and_end(service: MemoryService, verb: Verb) -> None:
+        await turn(service, verb)
+        if service_ends and (verb, service.name, site.files[service.name]) == ("start", "app2", NEW):
+            await turn(service, "stop")
+
+    monkeypatch.setattr(service_steps.make_start_step, "__defaults__", (10.0,))  # its timeout
+    monkeypatch.setattr(service_steps, "MIN_STOP_TIMEOUT_S", 10.0)
+    monkeypatch.setattr(MemoryHealth, "look", look_at_broken_server)
+    monkeypatch.setattr(MemoryService, "turn", turn_and_end)
+    operator = Says(solved=lambda question: Answer(choice="unwind" if "unwind" in question.choices else "stop"))
+    async with open_console(tmp_path, "ann") as session:
+        run, _ = await deploy(session, write_example(tmp_path), operator)
+        assert not session.list_unfinished_runs(), [each.problem for each in operator.problems]
+    assert (run.progress.outcome, set(run.progress.state_by_machine.values())) == ("unwound", {"as before"})
+    assert site.files == site.loaded == dict.fromkeys(SERVERS, OLD)
     assert {state for name in SERVERS for state in world(CLUSTER).get_admin_states(name)} == {Admin.READY}
 
 
