@@ -201,6 +201,27 @@ async def test_a_server_joins_and_leaves_by_a_reload_where_no_command_can(site: 
     assert site.config.read_text() == original
 
 
+async def test_a_line_that_was_not_loaded_yet_is_enabled_again_after_the_reload(site: Site) -> None:
+    site.write(with_setting("balance source"))
+    site.restart()
+    site.write(with_setting("balance source") + "    server app4 {3} weight 1 # new\n")
+    written = site.config.read_text()
+    await site.run("add-server", "app4", hold=1)
+    assert site.config.read_text() == written
+
+
+@pytest.mark.parametrize("address", ["127.0.0.1:9", "127.0.0.9:{port}"])
+async def test_a_server_is_not_added_while_its_line_has_another_address(site: Site, address: str) -> None:
+    address = address.format(port=site.ports[3])
+    site.write(HEAD + SERVERS)
+    site.restart()
+    site.write(f"{HEAD}{SERVERS}    server app4 {address}\n")
+    async with site.open_console() as session:
+        await session.refresh_for_plan("add-server", "app4")
+        [refusal] = (await session.wait_for_plan("add-server", "app4", {})).blocking_checks
+    assert (refusal.name, refusal.actual) == ("line of app/app4 on lb1", address)
+
+
 async def test_a_server_with_a_resolver_leaves_by_a_reload(site: Site) -> None:
     resolvers = "resolvers dns\n    nameserver local 127.0.0.1:9\n"
     site.write(with_setting("default-server resolvers dns") + resolvers)

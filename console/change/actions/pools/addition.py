@@ -5,7 +5,7 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from console.base.values.address import is_ip, join_address, split
+from console.base.values.address import is_ip, join_address, normalize_host, split
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names
 from console.change.actions.pools import persist, ramp, reloads
@@ -45,6 +45,7 @@ def draft_addition(snapshot: Snapshot, server: AppServer, wanted: Added, paramet
         checks=(
             *check_drains_are_kept(snapshot, server.name, {location.balancer for location in locations}),
             *_check_lines(snapshot, written),
+            *(_check_addresses(snapshot, entries) if must_last(snapshot, parameters) else ()),
             *reloads.check_reloads(snapshot, by_reload),
         ),
         risks=tuple(reloads.list_risks(snapshot, by_reload)),
@@ -155,3 +156,26 @@ def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iter
         fix = "remove `disabled` from its lines there"
         name = f"lines of {by_hand[0].server}"
         yield Check(name=name, ok=False, actual=f"disabled by hand on {balancers}", expected="not disabled", fix=fix)
+
+
+def _check_addresses(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
+    """A line that is there already keeps its address, so the next reload would send the clients there."""
+    for entry in entries:
+        location = entry.location
+        backend = snapshot.find_backend(location.balancer, location.backend)
+        line = backend.line_written(location.server) if backend else None
+        if line and _is_other_address(line.address, entry.address):
+            yield Check(
+                name=f"line of {location.backend}/{location.server} on {location.balancer}",
+                ok=False,
+                actual=line.address,
+                expected=entry.address,
+                fix="correct or delete that line; if it is right, reload the load balancer",
+            )
+
+
+def _is_other_address(written: str, wanted: str) -> bool:
+    """Only the load balancer knows what a host name stands for."""
+    (written_host, written_port), (host, port) = split(written), split(wanted)
+    is_other_host = is_ip(written_host) and is_ip(host) and normalize_host(written_host) != normalize_host(host)
+    return is_other_host or written_port not in (None, port)

@@ -145,18 +145,15 @@ def persist_lines(
     """
     if not must_last(snapshot, parameters):
         return PoolChange()
-    edits, obstacles = _plan_edits(snapshot, locations, edit)
+    edits, obstacles = _plan_edits(snapshot, locations, edit, loaded)
     for location, weight in (weights or {}).items():
         override = _find_backend(snapshot, location).find_override(location.server)
         if override and override.weight == weight:
             problem = f"its state file {override.path} has another weight for {location.server}"
             obstacles.append(Obstacle(location.balancer, problem, SAVE_FIX))
-    for added in (each.location for each in edits if each.before is None):
+    for added in (each.location for each in edits if _find_line(snapshot, each.location) is None):
         overruled = _find_override(_find_backend(snapshot, added), added.balancer, added.server, Admin.READY)
         obstacles += [overruled] if overruled else []
-    written = {each.location: each.after for each in loaded}
-    edits = [replace(each, before=written.get(each.location, each.before)) for each in edits]
-    edits = [each for each in edits if each.before != each.after]
     steps = (make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits),) if edits else ()
     return replace(_report_obstacles(obstacles, "reverts this change"), line_steps=steps)
 
@@ -200,15 +197,16 @@ def make_write_step(description: str, lines: Iterable[LineEdit]) -> Step:
 
 
 def _plan_edits(
-    snapshot: Snapshot, locations: Iterable[BackendServer], edit: ServerLineEditor
+    snapshot: Snapshot, locations: Iterable[BackendServer], edit: ServerLineEditor, loaded: Sequence[LineEdit] = ()
 ) -> tuple[list[LineEdit], list[Obstacle]]:
     """The lines that change, and why others cannot be written (rule 3)."""
     edits = []
     obstacles = []
+    written = {each.location: each.after for each in loaded}
     for location in locations:
         backend = _find_backend(snapshot, location)
         line = backend.line_written(location.server)
-        change = LineEdit(location, line.line if line else None, edit(line, location))
+        change = LineEdit(location, written.get(location, line.line if line else None), edit(line, location))
         if backend.lasts or (line and change.before == change.after):
             continue
         if reason := explain_unwritable(backend, location.server):
