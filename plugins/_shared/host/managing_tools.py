@@ -7,15 +7,22 @@ and would itself cause the reload that ends the change.
 import re
 from itertools import islice, takewhile
 
-TOOL_SYNTAX = r"\b(ansible|puppet|chef|cinc|salt)(?:stack)?\b"
+TOOL_SYNTAX = r"\b(ansible|puppet|openvox|chef|cinc|salt)(?:stack)?\b"
+VERB_SYNTAX = (
+    "(?:managed|generated|maintained|controlled|created|deployed|written|distributed|provisioned|configured|rendered"
+    "|templated|installed|dropped off)"
+)
+AGENT_SYNTAX = rf"\b(?:by|via|with|from|through|using)\W+(?:the\W+)?{TOOL_SYNTAX}"
 HEADER_PATTERN = re.compile(
-    rf"(?:managed|generated|maintained|controlled|created|deployed|written|overwritten|distributed)\b"
-    rf".{{0,60}}?\b(?:by|via|with|from|through|using)\W+(?:the\W+)?{TOOL_SYNTAX}"
-    rf"|{TOOL_SYNTAX}[ _-](?:managed|generated|controlled)\b(?! block)",
+    rf"{VERB_SYNTAX}\b.{{0,60}}?{AGENT_SYNTAX}"
+    rf"|{TOOL_SYNTAX}[ _-](?:managed|manages|maintains|generated|control|controlled|controls)\b(?! block)"
+    rf"|{TOOL_SYNTAX}(?: will overwrite|://)",
     re.IGNORECASE,
 )
-NEGATION_PATTERN = re.compile(r"\b(not|no longer|formerly|previously) (managed|generated|maintained)", re.IGNORECASE)
-BLOCK_PATTERN = re.compile(r"\s*#.*\b(BEGIN|END) ANSIBLE MANAGED|\s*#-- (start|end) managed zone", re.IGNORECASE)
+NEGATED_CLAUSE_PATTERN = re.compile(rf"\bnot {VERB_SYNTAX}(?: {AGENT_SYNTAX})?", re.IGNORECASE)
+"""It may be about other files, so the rest of the header counts."""
+PAST_PATTERN = re.compile(rf"\b(?:no longer|formerly|previously) {VERB_SYNTAX}", re.IGNORECASE)
+BLOCK_PATTERN = re.compile(r"\s*#.*\b(BEGIN|END) ANSIBLE MANAGED|\s*#\W*(start|end) managed zone", re.IGNORECASE)
 MAX_HEADER_LINES = 60
 
 
@@ -24,8 +31,8 @@ def find_managing_tool(text: str, first_line: int = 1, last_line: int = 0) -> st
     lines = text.split("\n")
     comments = takewhile(lambda line: line.lstrip()[:1] in ("", "#"), islice(lines, MAX_HEADER_LINES))
     header = " ".join(line.strip("# \t\r") for line in comments)
-    if (match := HEADER_PATTERN.search(header)) and not NEGATION_PATTERN.search(header):
-        return (match[1] or match[2]).capitalize()
+    if (match := HEADER_PATTERN.search(NEGATED_CLAUSE_PATTERN.sub("", header))) and not PAST_PATTERN.search(header):
+        return (match[1] or match[2] or match[3]).capitalize()
     tool = None
     for number, line in enumerate(lines[:last_line], 1):
         if marker := BLOCK_PATTERN.match(line):
