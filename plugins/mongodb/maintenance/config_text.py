@@ -7,6 +7,7 @@ from contextlib import suppress
 import yaml
 
 from console.api import Immutable, Refused
+from plugins._shared.host.managing_tools import find_managing_tool
 from plugins._shared.host.textfile import TextFile
 from plugins._shared.mongod_config import Entry, compose_config, get_line, get_text, parse_nodes, walk_entries
 
@@ -22,10 +23,21 @@ class StoredSetting(Immutable):
         replace_setting(text, self.name, 1)  # refuses a layout that cannot be edited
         return read_setting(text, self.name)
 
+    async def find_write_problem(self) -> str:
+        """Why the setting cannot be written; empty: it can."""
+        return self._explain_owner(await self.file.read()) or await self.file.find_write_problem()
+
     async def write(self, value: float | None) -> None:
         before = await self.file.read()
         if (after := replace_setting(before, self.name, value)) != before:
+            if refusal := self._explain_owner(before):
+                raise Refused(refusal)
             await self.file.replace(before, after)
+
+    def _explain_owner(self, text: str) -> str | None:
+        if tool := find_managing_tool(text):
+            return f"{tool} manages {self.file.path}, so it is not edited: set {self.name} in its template"
+        return None
 
 
 def read_setting(text: str, name: str) -> float | None:

@@ -216,7 +216,7 @@ class MaintenanceMixin(RunningOperationsMixin):
         try:
             setting = await self._open_setting(member, process, RETENTION_SETTING)
             facts = replace(facts, config_path=setting.file.path, configured_retention_hours=await setting.read())
-            return replace(facts, config_problem=await setting.file.find_write_problem())
+            return replace(facts, config_problem=await setting.find_write_problem())
         except api.Refused as problem:
             return replace(facts, config_problem=str(problem))
 
@@ -235,7 +235,7 @@ class MaintenanceMixin(RunningOperationsMixin):
             stored_bytes = int(stored_gib * 1024) * MIB if stored_gib else None  # as mongod rounds it
             facts = replace(facts, config_path=setting.file.path, configured_bytes=stored_bytes)
             await self._access.require_privilege(member, "setParameter")
-            return replace(facts, resize_problem=await setting.file.find_write_problem())
+            return replace(facts, resize_problem=await setting.find_write_problem())
         except api.Refused as problem:
             return replace(facts, resize_problem=str(problem))
 

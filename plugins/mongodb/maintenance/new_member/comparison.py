@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.facts import TotalMemory
+from plugins._shared.host.managing_tools import find_managing_tool
 from plugins._shared.host.own_rights import make_root_runner
 from plugins._shared.host.textfile import TextFile
 from plugins.mongodb.maintenance.configuration_check import read_loaded_keys
@@ -102,7 +103,7 @@ async def _read_config(host: MemberHost, unit: MongodUnit, path: str) -> str | N
 
 def _select_writable(settings: Settings, text: str | None, written: Settings) -> dict[str, str]:
     """No person has to edit the file for a setting without which the member can join."""
-    if text is None:
+    if text is None or find_managing_tool(text):
         return {}
     return {name: value for name, value in settings.items() if try_edits(text, written, {**written, name: value})}
 

@@ -88,10 +88,11 @@ def _edit_old_format(text: str, name: str, value: str | None) -> Iterator[str]:
         raise api.Refused(f"{name} cannot be written in the format name=value")
     prefix = f"{name.removeprefix(PARAMETER_PREFIX)}=" if is_parameter else ""
     ssl_option = {"tlsCertificateKeyFile": "sslPEMKeyFile"}.get(option, re.sub("^tls", "ssl", option))
+    rejected_beside = ["noauth"] if name.startswith("security.") else []
     lines = text.split("\n")
     is_set = value is None
     for number, key, old in list(parse_ini(text)):
-        if key not in (option, ssl_option) or not old.startswith(prefix):
+        if key not in (option, ssl_option, *rejected_beside) or not old.startswith(prefix):
             continue
         line = lines[number - 1]
         if key == option and value is not None:

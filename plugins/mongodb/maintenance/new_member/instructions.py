@@ -12,6 +12,7 @@ from shlex import quote
 from msgspec.structs import replace
 
 from console import api
+from plugins._shared.host.managing_tools import find_managing_tool
 from plugins.mongodb.maintenance.next_start.files import FileKind, NamedFile
 from plugins.mongodb.maintenance.next_start.membership import Membership
 from plugins.mongodb.maintenance.next_start.settings import AUTH_MODE, SECRET_NAME_PATTERN, Settings, list_differences
@@ -54,17 +55,21 @@ class InstructionWriter:
             self._copy(file)
 
     def write_settings(self, written: Settings, wanted: Settings, text: str | None) -> None:
-        """Edit the file with this text. If that is impossible, or the unit overrides it, only name the changes."""
+        """Edit the file with this text. If that is impossible, or would not last, only name the changes."""
         if not (changed := list_differences(wanted, written)):
             return
         path = written.get("config", "")
-        if text is not None and (edited := try_edits(text, written, wanted)):
+        tool = find_managing_tool(text or "")
+        if text is not None and not tool and (edited := try_edits(text, written, wanted)):
             file, new_text = edited
             self._add_edit_lines(file, text, new_text)
             return
         has_other_options = self._unit.has_other_options
         place = f"{self._unit.name} or its configuration file" if has_other_options or not path else path
-        self._add_text(f"On {self._node}, edit {place}:")
+        if tool:
+            self._add_text(f"{tool} manages {path} on {self._node}. Edit its template, and apply that:")
+        else:
+            self._add_text(f"On {self._node}, edit {place}:")
         for name in changed:
             if name not in wanted:
                 self._add_text(f"Remove {name}.")

@@ -170,6 +170,25 @@ async def test_comments_and_order_stay_and_shared_settings_are_copied(new: NewHo
     assert [each.split()[0] for each in fresh.kept_deviations] == ["storage.dbPath", "storage.directoryPerDB"]
 
 
+async def test_noauth_gives_way_to_a_key_file(new: NewHost) -> None:
+    new.config.write_text(text := f"dbpath = {new.folder}\nnoauth = true\n")
+    new.run(f"umask 077; echo {KEY} >key")
+    security = {"keyFile": f"{new.folder}/key"}
+    [file] = (await new.compare(security=security)).corrections.files
+    new.config.write_text(apply_edits(text, file.edits))
+    assert (await new.compare(security=security)).differences == ()
+
+
+async def test_a_file_of_another_tool_is_left_to_its_template(new: NewHost) -> None:
+    new.config.write_text(f"# Managed by Puppet\n{new.config.read_text()}")
+    found = await new.compare(operationProfiling={"slowOpThresholdMs": 50})
+    assert str(new.config) not in [file.path for file in found.corrections.files]
+    texts = [instruction.text for instruction in found.instructions]
+    assert f"Puppet manages {new.config} on db1. Edit its template, and apply that:" in texts
+    assert "Set replication.replSetName to rs0." in texts
+    assert any("slowOpThresholdMs" in each for each in found.kept_deviations)
+
+
 async def test_the_file_is_not_replaced_if_the_unit_overrides_it(new: NewHost) -> None:
     new.unit = replace(new.unit, argv=(*new.unit.argv, "--replSet", "other"))
     found = await new.compare()

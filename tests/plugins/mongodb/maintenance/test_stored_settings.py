@@ -43,6 +43,15 @@ async def test_a_saved_cache_size_is_read_back(host: MemberHost, config: Path) -
     assert (cache.configured_bytes, cache.config_path, cache.resize_problem) == (2**29, str(config), "")
 
 
+async def test_a_file_of_another_tool_is_not_edited(host: MemberHost, config: Path) -> None:
+    config.write_text(text := "# Ansible managed\nstorage:\n  dbPath: /data\n")  # noqa: ASYNC240
+    port = make_port(host, config)
+    assert "Ansible manages" in (await port.inspect(INSPECT_CACHE)).cache.resize_problem
+    with pytest.raises(api.Refused, match="in its template"):
+        await port.save_cache_size("db1", 2**29)
+    assert config.read_text() == text  # noqa: ASYNC240
+
+
 async def test_a_flag_or_another_setting_blocks_only_its_own_value(host: MemberHost, config: Path) -> None:
     for port, reason in (
         (make_port(host, config, "--wiredTigerCacheSizeGB=1"), "overrides the file"),
