@@ -26,7 +26,8 @@ PATTERNS_BY_PART = {
     UpdatedPart.BALANCER: tuple(program.package_patterns[0] for program in list_programs(["balancer"])),
 }
 SECTION_PATTERN = re.compile(r"^== (.+)\n", re.MULTILINE)
-APT_PATTERN = re.compile(r"^Inst ([^\s:]+)\S* (?:\[\S+\] )?\((\S+)", re.MULTILINE)
+APT_PATTERN = re.compile(r"^(?:Inst|Conf) ([^\s:]+)\S* (?:\[\S+\] )?\((\S+)", re.MULTILINE)
+"""A package that a failed patch has not configured has only a line `Conf`."""
 APT_KEPT_BACK_PATTERN = re.compile(r"^The following .* (?:kept back|phasing):\n((?: .*\n)+)", re.MULTILINE)
 DNF_PATTERN = re.compile(r"^(\S+)\.\w+\s+(\d\S*-\S+)\s+\S+ *$", re.MULTILINE)
 """A long name has a line of its own."""

@@ -116,6 +116,15 @@ async def test_an_update_that_needs_a_held_package_is_held_too(host: PackageHost
 
 
 @pytest.mark.parametrize("kind", [AptHost])
+async def test_a_package_that_a_failed_patch_has_only_unpacked_is_pending(host: PackageHost, port: Commands) -> None:
+    status = host.root / "var/lib/dpkg/status"
+    status.write_text(status.read_text().replace("ok installed", "ok unpacked"))
+    assert await port.read_updates("app1") == (PendingUpdate(name="plain"),)
+    assert (await run_proposal(port))[0] == 0
+    assert await port.read_updates("app1") == ()
+
+
+@pytest.mark.parametrize("kind", [AptHost])
 async def test_the_download_fails_if_the_updates_would_not_fit(host: AptHost, port: Commands) -> None:
     host.installed_size_kib = shutil.disk_usage("/usr").total // 1024
     host.publish("7.0.2", "plain")
