@@ -21,7 +21,7 @@ from console.change.runbook.tables import CONSOLE_PLACE
 from console.change.runbook.target import check_condition
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.packages import PendingUpdate, UpdateState
-from console.cluster.snapshot.questions import RebootNeedQuestion
+from console.cluster.snapshot.questions import CommandHostQuestion, RebootNeedQuestion
 from console.ports.protocols import Refused, ShellError
 from console.watch.inspection.kernels import get_host_boot
 
@@ -53,9 +53,7 @@ class PatchObserver:
         """After the work of a stage (rules 1 and 2)."""
         for machine, node in self._list_changed_hosts(task).items():
             await self._record_changes(task.key, machine, node)
-            command = task.stage.command
-            text = task.fill_placeholders(command) if isinstance(command, str) else ""
-            if task.stage.packages and is_proposed_command(self._session.snapshot, node, text):
+            if await self._installs_all_updates(task, node):
                 await self._record_updates(task.key, machine, node)
 
     async def judge_reboot(self, task: StageTask, *, has_rebooted: bool = False) -> None:
@@ -82,6 +80,16 @@ class PatchObserver:
         progress = self._context.progress
         hosts = self._find_hosts(task.nodes[:1] if task.stage.reboot else ())
         return warn_of_own_machine(progress.runbook, task.values, self._session.snapshot, hosts, progress.id)
+
+    async def _installs_all_updates(self, task: StageTask, node: str) -> bool:
+        """Whether the stage has the proposed command, also if that was left to the operator."""
+        written = (find_task(self._context.progress, task.key) or task).stage
+        if not (written.packages and isinstance(written.command, str)):
+            return False
+        question = CommandHostQuestion(node)
+        if self._session.snapshot.get_inspection(question).command_host is None:  # it was silent at a resume
+            await self._session.poller.inspect(question)
+        return is_proposed_command(self._session.snapshot, node, task.fill_placeholders(written.command))
 
     def _list_changed_hosts(self, task: StageTask) -> dict[str, str]:
         stage = task.stage

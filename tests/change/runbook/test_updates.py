@@ -143,6 +143,17 @@ async def test_an_update_that_stays_pending_is_named_and_the_run_is_not_done(
     assert list_leftovers() == set()
 
 
+async def test_the_proposed_command_is_proved_also_if_a_takeover_leaves_it_to_the_operator(
+    tmp_path: Path, hosts: SimulatedHosts
+) -> None:
+    hosts.offer("pw3", OPENSSL)
+    async with open_site(tmp_path) as session:
+        run = await confirm_once(session, Says(), command=PROPOSED, only="pw3")
+        run.progress.was_taken_over = True
+        await followed(run)
+    assert (run.progress.outcome, run.progress.result_reasons) == ("incomplete", ["Still pending on pw3: openssl"])
+
+
 async def test_a_reboot_into_the_old_kernel_is_not_done(
     tmp_path: Path, hosts: SimulatedHosts, monkeypatch: pytest.MonkeyPatch
 ) -> None:
