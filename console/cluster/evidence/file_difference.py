@@ -2,7 +2,7 @@
 
 A configuration file has more secrets than a log, and under any name. So beside all that is masked in logs:
 
-1. Whatever follows a name with a word such as `key` or `salt` is masked, also on the more indented lines below it.
+1. Whatever follows a name with a word such as `key` or `salt` is masked, also where it continues on the lines below.
 2. A line that is a single word is masked, because it may be a password, or a part of a key.
 3. Unchanged lines are not shown.
 
@@ -28,6 +28,11 @@ SECRET_NAME_PATTERN = re.compile(
 SETTING_PATTERN = re.compile(r"""[\w.-]{1,40}=[^=]|"[\w.-]{1,40}":|[\w.-]{1,40}:$|[\[<#;]|\W*$""")
 """The beginning of a single word that is a setting, a section, a comment or only punctuation."""
 EMPTY_VALUE_PATTERN = re.compile(r"[|>\[{(\\+-]*")
+OPEN_QUOTE_PATTERN = re.compile(r"""("{3}|'{3}|"(?!"{2})|'(?!'{2}))(?!.*\1)""")
+VALUE_STARTS = ("- ", '"', "'", "<![CDATA[")
+"""Below a name without a value, such a line has that value, even if it is not indented."""
+VALUE_ATTRIBUTE_PATTERN = re.compile(r"""(?i)\bvalue["']?\s*[=:]\s*""")
+"""It may come before the name, as in `<add value="abc" key="password"/>`."""
 
 
 def list_changed_lines(before: bytes, after: bytes, secrets: Collection[str] = ()) -> tuple[str, ...]:
@@ -75,16 +80,26 @@ def _count_equal_lines(first: Sequence[str], second: Sequence[str]) -> int:
 
 
 def _list_continued_secrets(lines: Sequence[str]) -> Iterator[int]:
-    """The indexes of the lines below the name of a secret whose value is not on its own line."""
+    """The indexes of the lines on which the value of a secret continues: in its quotes, or below its name."""
     name_indent: int | None = None
+    has_value = False
+    open_quote: str | None = None
     for index, line in enumerate(lines):
+        if open_quote:
+            open_quote = None if open_quote in line else open_quote
+            yield index
+            continue
         indent = len(line) - len(line.lstrip())
-        is_list_item = indent == name_indent and line.lstrip().startswith("- ")
-        if name_indent is not None and (indent > name_indent or is_list_item or not line.strip()):
+        is_value = indent == name_indent and not has_value and line.lstrip().startswith(VALUE_STARTS)
+        if name_indent is not None and (indent > name_indent or is_value or not line.strip()):
             yield index
             continue
         name = SECRET_NAME_PATTERN.search(line)
-        name_indent = indent if name and EMPTY_VALUE_PATTERN.fullmatch(line[name.end() :].strip()) else None
+        name_indent = indent if name else None
+        value = line[name.end() :].strip() if name else ""
+        has_value = not EMPTY_VALUE_PATTERN.fullmatch(value)
+        quote = OPEN_QUOTE_PATTERN.match(value)
+        open_quote = quote[1] if quote else None
 
 
 def _mask_line(line: str, secrets: Collection[str]) -> str:
@@ -92,5 +107,6 @@ def _mask_line(line: str, secrets: Collection[str]) -> str:
     if len(word.split()) == 1 and not SETTING_PATTERN.match(word):
         return SECRET_MASK
     if (name := SECRET_NAME_PATTERN.search(line)) and not EMPTY_VALUE_PATTERN.fullmatch(line[name.end() :].strip()):
-        line = line[: name.end()] + SECRET_MASK
+        start = VALUE_ATTRIBUTE_PATTERN.search(line, endpos=name.start()) or name
+        line = line[: start.end()] + SECRET_MASK
     return clean(mask_log_text(line, secrets), MAX_LINE_LENGTH)

@@ -18,6 +18,13 @@ from console.cluster.evidence.file_difference import MAX_SHOWN_LINES, list_chang
         "requirepass winter",
         "passphrase: |\n  a long winter",
         "api_keys:\n- a winter",
+        '"apiKeys": ["one",\n  "two", "winter"]',
+        '"masterKey":\n"a winter"',
+        "password: a long\n  cold winter",
+        'password = """\na winter\n"""',
+        'PRIVATE_KEY="one\ntwo\na winter"',
+        "<password>\n<![CDATA[winter]]>\n</password>",
+        '<add value="winter" key="password"/>',
         "winter",
         "ann:$apr1$winter",
         "db1:5432:shop:ann:winter",
@@ -35,6 +42,11 @@ def test_a_secret_is_masked_in_both_versions(text: str) -> None:
 )
 def test_a_setting_is_shown_with_its_number(line: str) -> None:
     assert list_changed_lines(b"a b\nc d\n", f"a b\n{line}\nc d\n".encode()) == (f"+   2  {line}",)
+
+
+@pytest.mark.parametrize("secret", ['"key": "a",', 'key = """\na\n"""', "key:\n  a", "key=", "# the key isn't set"])
+def test_a_setting_after_a_secret_is_shown(secret: str) -> None:
+    assert list_changed_lines(secret.encode(), f"{secret}\nport = 80".encode())[0].endswith("port = 80")
 
 
 def test_what_has_no_lines_to_show_says_why() -> None:
