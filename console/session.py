@@ -25,7 +25,7 @@ from console.change.engine.recovery_plan import judge_recovery
 from console.change.engine.run import Confirmation, Run, RunExecutor
 from console.change.journal import Journal, JournalCopier, JournalCopyStatus, JournalError, RunState
 from console.change.journal.opening import open_journal
-from console.change.journal.past_changes import read_newest_records
+from console.change.journal.past_changes import open_for_reading, read_newest_records
 from console.change.journal.record import Record
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.journal.self_check import check_journal
@@ -60,6 +60,7 @@ from console.watch.monitor import Monitor, create_plugins, start_polling
 from console.watch.polling.polling import Poller
 from console.watch.recording.location import find_recording_path
 lazy from console.change.file_update import FileUpdate, draft_file_update, save_file_update
+lazy from console.change.runbook.deployment import Place, read_unloaded_files
 lazy from console.change.runbook.dry_run import DryRunStage, dry_run, list_tasks
 lazy from console.change.runbook.dry_run_reads import inspect_and_predict
 lazy from console.watch.connections.run import run_connection_test
@@ -383,8 +384,17 @@ class Session(Monitor):
             tasks = list_tasks(runbook, values, snapshot)
             await self.readiness.update({name for task in tasks for name in task.nodes})
             snapshot = replace(snapshot, reboot_reports=self.readiness.reports)
-        predict = partial(dry_run, runbook, values, planner=self.plan_on_snapshot, progress=progress)
+        unloaded = self._read_unloaded_files() if runbook.has_copies else ()
+        predict = partial(
+            dry_run, runbook, values, planner=self.plan_on_snapshot, progress=progress, unloaded_files=unloaded
+        )
         return await inspect_and_predict(self.poller, snapshot, predict)
+
+    def _read_unloaded_files(self) -> set[Place]:
+        """Empty if the journal cannot be read: a run reports that."""
+        with suppress(JournalError), open_for_reading(self._state_dir, self.journal) as journal:
+            return read_unloaded_files(journal, self.snapshot)
+        return set()
 
     def find_required_confirmation(self, plan: Plan, interrupted_run: str = "") -> RequiredConfirmation:
         """What a person must type to start this plan now, or to continue the interrupted run that it belongs to."""

@@ -3,26 +3,29 @@
 1. A file that cannot be copied stops the run before its target is taken out, unless earlier work may provide it.
 2. The stages of a target are a *deployment* if they only copy files, make processes load them, and test the result.
 3. A deployment whose files are all unchanged is omitted, so that no server leaves for it. It is not omitted if the
-   files may be in place without being loaded: the server is out of service, its application is older than a file, or
-   this run has copied to that machine for another target.
+   files may be in place without being loaded: the server is out of service, its application is older than a file, an
+   earlier run has copied a file and not completed its target, or this run has copied there for another target.
 4. At the end of the run, the files of each deployment must still equal their sources.
 
 Example: `maint`, `copy`, `restart`, `ready` is a deployment. With a further command that fetches a release, it is none.
 """
 
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import takewhile
 
 from msgspec.structs import replace
 
+from console.base.values.outcome import Outcome
 from console.base.values.text import inflect, join_names
 from console.change.actions.nodes.copy_file import make_copy_question
+from console.change.journal import Journal
+from console.change.journal.past_changes import MAX_RECORDS
 from console.change.journal.stage_numbers import get_rolled_back_key
 from console.change.runbook.commands import convert_to_manual_task, is_lab
 from console.change.runbook.format import Runbook
 from console.change.runbook.operator import StageTask, find_task
-from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.change.runbook.stage_keys import find_stage_position
 from console.change.runbook.tables import StageTable
 from console.cluster.snapshot import Admin, Snapshot
@@ -31,6 +34,9 @@ from console.cluster.snapshot.questions import ApplicationStartQuestion, CopyQue
 
 STARTING_ACTIONS = ("restart", "start")
 DEPLOYMENT_ACTIONS = (*STARTING_ACTIONS, "reload", "rotate-certificates", "drain", "maint", "ready", "stop")
+
+type Place = tuple[str, str]
+"""A machine, and the path of a file on it."""
 
 
 def make_backup_number(progress: RunbookProgress, key: str) -> int:
@@ -94,14 +100,44 @@ def find_copy_refusal(
     return None
 
 
+def read_unloaded_files(journal: Journal | None, snapshot: Snapshot) -> set[Place]:
+    """The files that a run has copied, after which no run has completed the stages of their target (rule 3).
+
+    No host shows whether a reload or a command has loaded a file. Raises JournalError.
+    """
+    records = (*journal.read_unfinished_run_records(), *journal.read_newest(MAX_RECORDS)) if journal else ()
+    record_by_number = {record.seq: record for record in records}
+    runs = list_runbook_runs(record_by_number[number] for number in sorted(record_by_number))
+    places = set[Place]()
+    for run in runs:
+        if run.cluster != snapshot.cluster or not run.runbook.has_copies or run.result is Outcome.ROLLED_BACK:
+            continue
+        tasks = filter(None, (find_task(run, key) for key in run.reached_stages))
+        for copy in (task.add_host(snapshot) for task in tasks if task.stage.copy):
+            path = copy.fill_placeholders(copy.stage.to)
+            nodes = [node for key, node in run.action_run_ids if key == copy.key]
+            outcomes = {run.stage_outcomes.get(task.key) for task in list_target_tasks(run.runbook, copy) or [copy]}
+            if outcomes <= {"done", "left out"} and not run.is_rolling_back:
+                loaded = nodes or copy.list_action_targets(snapshot)
+                places -= {(get_machine_name(snapshot.nodes, node), path) for node in loaded}
+            else:
+                places |= {(get_machine_name(snapshot.nodes, node), path) for node in nodes}
+    return places
+
+
 def explain_needless_deployment(
-    runbook: Runbook, task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None
+    runbook: Runbook,
+    task: StageTask,
+    snapshot: Snapshot,
+    progress: RunbookProgress | None,
+    unloaded_files: Collection[Place],
 ) -> str | None:
     """Why all stages of a target are omitted by rule 3; None if they are not, and for any stage but the first."""
     questions = _list_copy_questions(list_early_copies(runbook, task), snapshot, progress)
     if not questions or not all(_only_deploys(each.stage) for each in list_target_tasks(runbook, task)):
         return None
-    if progress and _has_begun(progress, task, questions, snapshot):
+    places = {(get_machine_name(snapshot.nodes, question.node), question.path) for question in questions}
+    if not places.isdisjoint(unloaded_files) or (progress and _has_begun(progress, task, places, snapshot)):
         return None
     servers = filter(None, map(snapshot.find_app_server, task.nodes))
     if any(not server.admin_states <= {Admin.READY} for server in servers):
@@ -118,11 +154,8 @@ def explain_needless_deployment(
     return f"{join_names(paths)} {inflect(len(paths), 'is', 'are')} unchanged, so {task.target} is not touched"
 
 
-def _has_begun(
-    progress: RunbookProgress, task: StageTask, questions: Sequence[CopyQuestion], snapshot: Snapshot
-) -> bool:
+def _has_begun(progress: RunbookProgress, task: StageTask, places: Collection[Place], snapshot: Snapshot) -> bool:
     """Whether this run has begun with this target, or has copied one of its files for another one."""
-    places = {(get_machine_name(snapshot.nodes, question.node), question.path) for question in questions}
     for key, node in progress.action_run_ids:
         other = find_task(progress, key)
         if other is None:

@@ -1,6 +1,6 @@
 """Dry run of a runbook: each stage is planned on the predicted result of the previous one."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Literal
 
 from msgspec.structs import replace
@@ -27,6 +27,7 @@ from console.change.runbook.conditions import (
     WORK_CONDITIONS,
 )
 from console.change.runbook.deployment import (
+    Place,
     explain_needless_deployment,
     find_copy_refusal,
     list_early_copies,
@@ -126,6 +127,7 @@ def dry_run(
     snapshot: Snapshot,
     planner: PlanFactory,
     progress: RunbookProgress | None = None,
+    unloaded_files: Collection[Place] = (),
 ) -> tuple[DryRunStage, ...]:
     """Every stage in order. None is reached after a refused one, but those with a refusal of their own are named.
 
@@ -138,7 +140,8 @@ def dry_run(
     if progress and (repeated := list_stages_of_ended_downtime(progress, snapshot)):
         outcomes = {key: outcome for key, outcome in progress.stage_outcomes.items() if key not in repeated}
         progress = replace(progress, stage_outcomes=outcomes)
-    return tuple(_predict_stages(runbook.choose_stage_kinds(values), values, snapshot, planner, progress))
+    runbook = runbook.choose_stage_kinds(values)
+    return tuple(_predict_stages(runbook, values, snapshot, planner, progress, unloaded_files))
 
 
 def validate_stage_arguments(
@@ -234,6 +237,7 @@ def _predict_stages(
     snapshot: Snapshot,
     planner: PlanFactory,
     progress: RunbookProgress | None,
+    unloaded_files: Collection[Place],
 ) -> Iterator[DryRunStage]:
     """A refused plan is assumed to succeed. Without a plan, the stages that build on it cannot be predicted."""
     refusals = set[str]()
@@ -255,7 +259,7 @@ def _predict_stages(
                 yield unreached
                 continue
             before_target = current if task.is_first_for_target else before_target
-            for result, after in _predict_with_copies(runbook, task, current, planner, progress):
+            for result, after in _predict_with_copies(runbook, task, current, planner, progress, unloaded_files):
                 omitted_keys.update(result.further_keys)
                 if result.status == "refused" and not refusals >= _list_reasons(result):
                     yield replace(
@@ -273,13 +277,18 @@ def _predict_stages(
 
 
 def _predict_with_copies(
-    runbook: Runbook, task: StageTask, snapshot: Snapshot, planner: PlanFactory, progress: RunbookProgress | None
+    runbook: Runbook,
+    task: StageTask,
+    snapshot: Snapshot,
+    planner: PlanFactory,
+    progress: RunbookProgress | None,
+    unloaded_files: Collection[Place],
 ) -> Iterator[Prediction]:
     """Like `_predict_with_reboot`, with what the files of a target mean for its first stage."""
     hosts = (each for copy in list_early_copies(runbook, task) for each in list_host_questions(copy, snapshot))
     questions = (*hosts, *list_first_questions(runbook, task, snapshot, progress))
     if reason := explain_needless_patch(task, progress) or explain_needless_deployment(
-        runbook, task, snapshot, progress
+        runbook, task, snapshot, progress, unloaded_files
     ):
         omitted = DryRunStage(key=task.key, title=task.title, status="left out", message=reason, questions=questions)
         yield replace(omitted, further_keys=tuple(each.key for each in list_target_tasks(runbook, task)[1:])), snapshot

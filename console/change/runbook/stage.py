@@ -3,7 +3,7 @@
 import secrets
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
+from functools import cached_property, partial
 from math import inf
 from typing import Final
 
@@ -35,12 +35,14 @@ from console.change.runbook.conditions import URL_CONDITION, find_host, list_con
 from console.change.runbook.confirmation import explain_worsening, is_covered
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.deployment import (
+    Place,
     explain_needless_deployment,
     find_copy_refusal,
     list_early_copies,
     list_first_questions,
     list_target_tasks,
     make_backup_number,
+    read_unloaded_files,
 )
 from console.change.runbook.download import Download
 from console.change.runbook.downtime import has_consent, is_confirmed_by_consent
@@ -199,7 +201,12 @@ class StageRunner:
         snapshot = await self._context.read_cluster(*questions)
         if refusal := find_copy_refusal(progress.runbook, task, snapshot, progress):
             raise StageError(refusal)
-        return explain_needless_deployment(progress.runbook, task, snapshot, progress)
+        return explain_needless_deployment(progress.runbook, task, snapshot, progress, self._unloaded_files)
+
+    @cached_property
+    def _unloaded_files(self) -> set[Place]:
+        """Read once, because several targets can use the same file. Raises JournalError."""
+        return read_unloaded_files(self._context.journal, self._session.snapshot)
 
     async def _omit_target(self, task: StageTask, reason: str) -> AsyncIterator[RunbookEvent]:
         """Leave out all stages of a target with one record, so that no resumed run has only a part of them."""

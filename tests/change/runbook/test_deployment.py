@@ -1,6 +1,7 @@
 """The example of the guide deploys a file, leaves unchanged servers alone, and goes back on all servers."""
 
 import hashlib
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -148,6 +149,23 @@ async def test_a_source_that_changes_is_confirmed_again_and_the_run_is_incomplet
         run, moments = await deploy(session, write_example(tmp_path), operator := Says(), edit)
     assert (operator.asked, run.progress.outcome) == (["1/app2/2"], "incomplete")
     assert "/etc/parse/config.json on app1 differs from" in moments[-1].message
+
+
+async def test_a_file_that_a_stopped_run_has_copied_is_loaded_by_the_next_one(
+    tmp_path: Path, site: DeployedFiles
+) -> None:
+    site.files["app2"] = site.files["app3"] = NEW
+    runbook = write_example(tmp_path, re.sub(r'.*action = "(maint|ready)".*\n', "", EXAMPLE))
+    async with open_console(tmp_path, "ann") as session:
+        operator = Says(lambda task: task.stage.action != "restart")
+        stopped, _ = await followed(await RunbookRun.start(session, operator, runbook, {}, "a test"))
+        assert (stopped.progress.outcome, site.log) == ("stopped", ["copy app1"])
+        before = await session.read_and_dry_run(runbook, {})
+        run, _ = await deploy(session, runbook, Says())
+        after = await session.read_and_dry_run(runbook, {})
+    assert (run.progress.outcome, site.loaded["app1"]) == ("done", NEW)
+    assert [stage.key for stage in before if stage.status == "left out"] == ["1/app2/1", "1/app3/1"]
+    assert [stage.status for stage in after] == ["left out"] * 3
 
 
 async def test_a_missing_source_takes_no_server_out(tmp_path: Path, site: DeployedFiles) -> None:
