@@ -56,7 +56,7 @@ def predict_patch(
         if (updates := inspection.pending_updates) is None:
             notes.append((name, f"unknown until its lists are refreshed: {inspection.problem}"))
         else:
-            notes.append((name, describe_updates(snapshot, name, updates)))
+            notes.append((name, f"{describe_updates(snapshot, name, updates)} (before a refresh)"))
             refusal = refusal or find_series_change(snapshot, name, updates)
     notes += [(name, f"left out: {reason}") for name, reason in list_left_out_machines(snapshot, hosts)]
     warning = warn_of_own_machine(runbook, values, snapshot, hosts, "")

@@ -64,7 +64,9 @@ async def test_the_dry_run_counts_the_updates_and_downloads_nothing(tmp_path: Pa
         notes, _ = await read_hosts(session, command=PROPOSED)
     first = "3 pending, with a kernel and the load balancer; 1 held back"
     spares = dict.fromkeys(("app4", "db4"), "left out: a spare, or not in use")
-    assert (notes, hosts.started) == ({"pw1": first, "pw2": "none pending", "pw3": "1 pending", **spares}, [])
+    counts = {"pw1": first, "pw2": "none pending", "pw3": "1 pending"}
+    assert notes == {name: f"{count} (before a refresh)" for name, count in counts.items()} | spares
+    assert hosts.started == []
 
 
 async def test_only_hosts_with_work_are_stopped_after_all_have_downloaded(

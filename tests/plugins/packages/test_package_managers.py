@@ -139,14 +139,15 @@ async def test_the_proposal_waits_for_the_lock(
     """apt itself would fail at once at the lock of its lists."""
     host.publish("7.0.2", "plain")
     monkeypatch.setattr(port_module, "LOCK_SCRIPT", port_module.LOCK_SCRIPT.replace(" /var/", f" {host.root}/var/"))
-    with (host.root / "var/lib/apt/lists/lock" if host.manager == "apt-get" else host.folder / "unused").open(
-        "w"
-    ) as lock:
+    host.write("var/lib/apt/lists/lock", "")
+    holder = await asyncio.create_subprocess_exec("sleep", "600")  # zypper waits for the end of the lock's process
+    host.write("run/zypp.pid", f"{holder.pid}\n")
+    with (host.root / "var/lib/apt/lists/lock").open("w") as lock:
         fcntl.lockf(lock, fcntl.LOCK_EX)
-        host.write("run/zypp.pid", f"{os.getpid()}\n")
         patch = asyncio.create_task(run_proposal(port))
         done, _ = await asyncio.wait([patch], timeout=4)
-        host.write("run/zypp.pid", "")
+    holder.kill()
+    await holder.wait()
     assert (done, (await patch)[0]) == (set(), 0)
     assert await port.read_packages("app1") == {"plain 7.0.2-1"}
 

@@ -20,12 +20,14 @@ from tests.live.hosts.small_site.test_commands import (
 )
 from tests.live.hosts.small_site.test_patch import list_cut_requests
 
-pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1200), pytest.mark.parametrize("variant", ["packages"])]
+pytestmark = [pytest.mark.hosts, pytest.mark.timeout(2100), pytest.mark.parametrize("variant", ["packages"])]
 
-HOLD_LOCK = "while systemctl --quiet is-active apache2; do sleep 0.2; done; (sleep 60; echo n) | apt-get remove socat"
-"""From the stop of the server on, another apt waits at its question for a minute."""
+HOLD_LOCK = """
+while systemctl --quiet is-active mongod; do sleep 0.2; done
+{ until ls -d /var/tmp/watchkeeper-command-* >&2; do sleep 1; done; sleep 60; echo n; } | apt-get remove socat"""
+"""Another apt waits at its question from the last stop on, and for the first minute of the patch."""
 READ_STARTS = "systemctl show --property=InvocationID apache2 php8.4-fpm mongod haproxy keepalived"
-RUN_TIMEOUT_S = 900.0
+RUN_TIMEOUT_S = 1500.0
 
 
 def patch(site: SmallSite, exit_code: int) -> tuple[str, str]:
