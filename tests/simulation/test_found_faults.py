@@ -1232,3 +1232,13 @@ def test_an_addition_also_lasts_where_the_server_was_added_only_at_run_time() ->
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story
     assert story.count("Add app9 to the backends: done") == 2, story
+
+
+def test_an_updated_server_returns_at_once_if_the_only_other_one_fails_during_its_restart() -> None:
+    site = Site(server_count=2, shares_machines=True, has_probe=False)
+    timeline = play(Scenario(site, [Fault("refusals", "app1", after_steps=19), FollowRunbook("rolling-update")]))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert story.index("run restart app2") < story.index("fault: app1 refuses") < story.index("Restart app2: done")
+    assert "so app1 is out of service again" in story
+    assert timeline.world.measure_service()["app"] == 1, story

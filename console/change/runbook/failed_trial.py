@@ -30,6 +30,7 @@ from console.change.values.action import ReverseAction
 from console.change.values.events import join_sentences
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.cluster.fault_tolerance.impact import SafetyGrade
+from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
 
 TAKE_OUT_PARAMETERS = (("deadline", 10), ("at-deadline", "end-sessions"))
@@ -51,13 +52,14 @@ class TrialRepair:
         """Apply all rules after this problem, if a server on trial fails requests. Raises TrialFailed."""
         if not self._trials.has_suspects():
             return
-        sentences: list[str] = []
+        sentence_by_node: dict[str, str] = {}
         async with self._lock:
-            async for event in self._return_nodes(sentences):
+            async for event in self._return_nodes(sentence_by_node):
                 yield event
             await self._trials.wait_for_results(lambda: False)
         async for event in self.take_failing_servers_out():
             yield event
+        sentences = sentence_by_node.values()
         if results := self.pop_results():
             raise TrialFailed(reduce(join_sentences, [*results, *sentences]))
         if sentences:  # without the advice of the problem, which is about a run that is now rolled back
@@ -109,8 +111,8 @@ class TrialRepair:
         self._result_by_server[name] = result
         yield RunbookEvent(kind="changed", message=result)
 
-    async def _return_nodes(self, sentences: list[str]) -> AsyncIterator[RunbookEvent]:
-        """Apply rule 1, and add what became of each node to `sentences`."""
+    async def _return_nodes(self, sentence_by_node: dict[str, str]) -> AsyncIterator[RunbookEvent]:
+        """Apply rule 1, and add what became of each node to `sentence_by_node`."""
         progress = self._context.progress
         for key, target, run in list(self._list_open_changes()):
             undo_id = "" if run.outcome.is_final else run.run_id
@@ -121,14 +123,15 @@ class TrialRepair:
                 async for event in self._run(make_action_task(key, action, HEALTHY_NODE_KEY), undo_id):
                     yield event
             except StageError as error:
-                sentences.append(f"{target} could not be returned to service: {error}")
+                sentence_by_node[target] = f"{target} could not be returned to service: {error}"
                 return
             later = progress.reached_stages[progress.reached_stages.index(key) :]
-            message = f"{target} is back in service"
+            server = self._context.session.snapshot.find_server_of_service(target)
+            is_still_out = server is not None and Admin.READY not in server.admin_states
+            message = f"{target} is still out of service" if is_still_out else f"{target} is back in service"
             stages = tuple(each for each in later if find_task(progress, each))
             await self._context.record(events.StageRepeated(stage=key, target=target, stages=stages, message=message))
-            if message not in sentences:
-                sentences.append(message)
+            sentence_by_node[target] = message
 
     def _list_open_changes(self) -> Iterator[tuple[str, str, RunState]]:
         """Stage, target and run of the changes that rule 1 reverses, newest first."""

@@ -93,8 +93,10 @@ from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.replication.quorum import measure_quorum
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion
+from console.cluster.snapshot.services import list_service_peers
 from console.watch.inspection.file_copies import LAB_REFUSAL
 
 POLL_INTERVAL_S = 0.5
@@ -144,18 +146,16 @@ class StageRunner:
                 yield event
             return
         plans_change = bool(task.stage.planned_action) and not has_begun
-        if not has_begun:
+        # A stage that is left out must not delay the return of its node, which may be the cure.
+        seems_needless = bool(self._explain_omission(task, self._session.snapshot))
+        if not has_begun and not seems_needless:
             await self._check_trials(task)
         snapshot, postponed = await self._compare(task) if plans_change else (await self._read_before(task), ())
         compares = (plans_change and not postponed) or not progress.last_cluster_state
         reached = events.StageReached(
             stage=task.key, title=task.title, is_compared=compares, cluster_state=capture_state(snapshot)
         )
-        if task.is_first_for_target:
-            node = find_host(snapshot, task.target)
-            versions = {m.name: m.version for m in snapshot.replica_set.members if m.name in task.nodes and m.version}
-            reached = replace(reached, boot_id=node.boot_id if node else "", versions=versions or None)
-            reached = replace(reached, failing_tests=await self._list_failing_tests(task) or None)
+        reached = await self._add_target_facts(reached, task, snapshot)
         await self._context.record(replace(reached, process_ids=await read_process_ids(self._session, task)))
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(task.stage.says))
         for change in (*postponed, *await self._follow_manual_downtime(task.stage)):
@@ -168,6 +168,8 @@ class StageRunner:
                 await self._context.record_stage_end(task, "left out", reason)
                 yield RunbookEvent(kind="left out", task=task, message=reason)
                 return
+            if seems_needless:
+                await self._check_trials(task)
             reboot_notes = explain_reboot(self._session.snapshot, task), self._patches.warn_before_reboot(task)
             for note in filter(None, reboot_notes):
                 yield RunbookEvent(kind="check", task=task, message=note)
@@ -175,6 +177,18 @@ class StageRunner:
             await self._patches.list_packages(task)
         async for event in self._do_observed_work(task, undo_id):
             yield event
+
+    async def _add_target_facts(
+        self, reached: events.StageReached, task: StageTask, snapshot: Snapshot
+    ) -> events.StageReached:
+        """The record of a target's first stage gets what later stages compare: its boot, versions and failing tests."""
+        if not task.is_first_for_target:
+            return reached
+        node = find_host(snapshot, task.target)
+        versions = {m.name: m.version for m in snapshot.replica_set.members if m.name in task.nodes and m.version}
+        failing_tests = await self._list_failing_tests(task)
+        boot_id = node.boot_id if node else ""
+        return replace(reached, boot_id=boot_id, versions=versions or None, failing_tests=failing_tests or None)
 
     async def _do_observed_work(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run a stage that is needed. One that fails or is skipped may have changed packages, too."""
@@ -252,10 +266,13 @@ class StageRunner:
 
     def _is_repair(self, plan: Plan, undo_id: str) -> bool:
         """Whether failing requests must not stop this change: it takes no capacity away, and may end their cause."""
-        if not self._progress.is_rolling_back:
-            return plan.effect.returns_to_service and bool(self.trials.failures)
-        server = self._session.snapshot.find_server_of_service(plan.target)
+        snapshot = self._session.snapshot
+        server = snapshot.find_server_of_service(plan.target)
         is_no_capacity = server is not None and not server.is_serving
+        if not self._progress.is_rolling_back:
+            has_one_role = not list_service_peers(snapshot.nodes, plan.target)
+            prepares_return = plan.effect is Effect.RESTART and is_no_capacity and has_one_role
+            return prepares_return or (plan.effect.returns_to_service and bool(self.trials.failures))
         returns_node = plan.effect.takes_out_of_service if undo_id else plan.effect.returns_to_service
         return is_no_capacity or returns_node or plan.action in (run_command.NAME, copy_file.RESTORE_NAME)
 
