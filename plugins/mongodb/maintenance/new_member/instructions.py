@@ -84,7 +84,7 @@ class InstructionWriter:
         path = quote(file.path)
         lines = (
             f"if [ $(wc -c <{path}) = {len(before.encode())} ]; then",
-            f"  cp -p --backup=numbered {path} {quote(f'{file.path}.old')}",
+            f'  cp -v {path} "$(mktemp -p "${{TMPDIR:-/var/tmp}}" mongod.conf.XXXXXX)"',
             *(f"  sed -i --follow-symlinks {quote(command)} {path}" for command in commands),
             "fi",
         )

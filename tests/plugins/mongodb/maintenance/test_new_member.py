@@ -51,7 +51,8 @@ class NewHost:
         return sanitize(await comparison.compare_with_members(self.host, self.unit, membership, self.sizes))
 
     def run(self, *lines: str) -> None:
-        subprocess.run(["sh", "-ec", "\n".join(lines)], cwd=self.folder, check=True, capture_output=True)
+        env = {**os.environ, "TMPDIR": str(self.folder)}
+        subprocess.run(["sh", "-ec", "\n".join(lines)], cwd=self.folder, env=env, check=True, capture_output=True)
 
 
 @pytest.fixture
@@ -81,7 +82,7 @@ async def test_the_lines_quote_every_name_and_can_be_repeated(new: NewHost) -> N
     new.run(*list_lines(found), *list_lines(found))
     assert (await new.compare(ODD_NAME, security={"keyFile": str(key)})).differences == ()
     assert not (new.folder / "x").exists()
-    assert (new.folder / "mongod.conf.old").read_text() == original
+    assert [backup.read_text() for backup in new.folder.glob("mongod.conf.??????")] == [original]
 
 
 async def test_a_host_that_only_lacks_the_sizes_of_its_peers_gets_them(new: NewHost) -> None:
