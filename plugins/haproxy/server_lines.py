@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from console.api import Immutable, LineChange, Reason, ReasonCode, Refused, UneditableLine, WrittenLine, clean
 
 from .config import parse_backends
-from .options import find_keywords, find_state
+from .options import find_keywords, find_state, parse_options
 from .proxies import ProxyConfig
 from .sections import Line, SourceFile, parse_files
 from .tokenizer import ProcessFacts, Variables, find_word_spans, split_words
@@ -134,6 +134,7 @@ def _make_variants(server: str, line: Line, *, inherits_disabled: bool) -> Writt
         weighed=escape_line(_make_weight_template(text)),
         address=line.words[2],
         is_disabled_by_hand=is_disabled_by_hand,
+        is_backup="backup" in parse_options(line.words[FIRST_OPTION:]),
     )
 
 

@@ -265,6 +265,7 @@ class WrittenLine(Immutable, kw_only=True):
     """It disables the server, but lacks the mark that `maint` has. `ready` leaves such a line as it is."""
     is_saved_out_of_service: bool = False
     """Only for a stopped load balancer: it would start with this server out of service, because of its state file."""
+    is_backup: bool = False
 
     @property
     def is_disabled(self) -> bool:

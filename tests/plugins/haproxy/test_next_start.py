@@ -222,6 +222,16 @@ async def test_a_server_is_not_added_while_its_line_has_another_address(site: Si
     assert (refusal.name, refusal.actual) == ("line of app/app4 on lb1", address)
 
 
+async def test_a_server_is_not_added_while_its_line_makes_it_a_backup(site: Site) -> None:
+    site.write(HEAD + SERVERS)
+    site.restart()
+    site.write(HEAD + SERVERS + "    server app4 {3} backup\n")
+    async with site.open_console() as session:
+        await session.refresh_for_plan("add-server", "app4")
+        [refusal] = (await session.wait_for_plan("add-server", "app4", {})).blocking_checks
+    assert (refusal.name, refusal.actual) == ("line of app/app4 on lb1", "a backup")
+
+
 async def test_a_server_with_a_resolver_leaves_by_a_reload(site: Site) -> None:
     resolvers = "resolvers dns\n    nameserver local 127.0.0.1:9\n"
     site.write(with_setting("default-server resolvers dns") + resolvers)

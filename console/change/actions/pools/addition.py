@@ -45,7 +45,7 @@ def draft_addition(snapshot: Snapshot, server: AppServer, wanted: Added, paramet
         checks=(
             *check_drains_are_kept(snapshot, server.name, {location.balancer for location in locations}),
             *_check_lines(snapshot, written),
-            *(_check_addresses(snapshot, entries) if must_last(snapshot, parameters) else ()),
+            *(_check_present_lines(snapshot, entries) if must_last(snapshot, parameters) else ()),
             *reloads.check_reloads(snapshot, by_reload),
         ),
         risks=tuple(reloads.list_risks(snapshot, by_reload)),
@@ -158,20 +158,20 @@ def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iter
         yield Check(name=name, ok=False, actual=f"disabled by hand on {balancers}", expected="not disabled", fix=fix)
 
 
-def _check_addresses(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
-    """A line that is there already keeps its address, so the next reload would send the clients there."""
+def _check_present_lines(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
+    """A line that is there already stays as it is, so the next reload would give the server its address and role."""
     for entry in entries:
         location = entry.location
         backend = snapshot.find_backend(location.balancer, location.backend)
         line = backend.line_written(location.server) if backend else None
-        if line and _is_other_address(line.address, entry.address):
-            yield Check(
-                name=f"line of {location.backend}/{location.server} on {location.balancer}",
-                ok=False,
-                actual=line.address,
-                expected=entry.address,
-                fix="correct or delete that line; if it is right, reload the load balancer",
-            )
+        if backend is None or line is None:
+            continue
+        name = f"line of {location.backend}/{location.server} on {location.balancer}"
+        fix = "correct or delete that line; if it is right, reload the load balancer"
+        if _is_other_address(line.address, entry.address):
+            yield Check(name=name, ok=False, actual=line.address, expected=entry.address, fix=fix)
+        elif line.is_backup and backend.backup_option not in entry.options.split():
+            yield Check(name=name, ok=False, actual="a backup", expected="a regular server", fix=fix)
 
 
 def _is_other_address(written: str, wanted: str) -> bool:
