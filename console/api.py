@@ -118,6 +118,9 @@ from console.cluster.snapshot.commands import CommandHost as CommandHost
 from console.cluster.snapshot.commands import CommandState as CommandState
 from console.cluster.snapshot.file_comparison import FileComparison as FileComparison
 from console.cluster.snapshot.file_comparison import FileRights as FileRights
+from console.cluster.snapshot.packages import PendingUpdate as PendingUpdate
+from console.cluster.snapshot.packages import UpdatedPart as UpdatedPart
+from console.cluster.snapshot.packages import UpdateState as UpdateState
 from console.cluster.snapshot.preparation import Corrections as Corrections
 from console.cluster.snapshot.preparation import FileCopy as FileCopy
 from console.cluster.snapshot.preparation import FileEdit as FileEdit

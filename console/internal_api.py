@@ -12,9 +12,6 @@ from console.base.values.text import pluralize as pluralize
 from console.cluster.merging.unmanaged import IMPLICIT_BACKEND_NAME as IMPLICIT_BACKEND_NAME
 from console.cluster.merging.unmanaged import make_assumed_entry as make_assumed_entry
 from console.cluster.snapshot.bypass import RECENT_REQUEST_S as RECENT_REQUEST_S
-from console.cluster.snapshot.packages import PendingUpdate as PendingUpdate
-from console.cluster.snapshot.packages import UpdatedPart as UpdatedPart
-from console.cluster.snapshot.packages import UpdateState as UpdateState
 from console.ports.bundled_shell import ForwardingForbidden as ForwardingForbidden
 from console.ports.bundled_shell import RefusedForwarding as RefusedForwarding
 from console.ports.file_edits import get_after_edit as get_after_edit

@@ -6,8 +6,7 @@ from fnmatch import fnmatchcase
 
 from msgspec.structs import replace
 
-from console.api import Completed, Verification, join_names
-from console.internal_api import PendingUpdate, UpdatedPart, UpdateState
+from console.api import Completed, PendingUpdate, UpdatedPart, UpdateState, Verification, join_names
 from plugins._shared.host.facts import Fact
 from plugins._shared.host.programs import MONGOD, list_programs
 from plugins._shared.host.scripts import load_script

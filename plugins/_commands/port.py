@@ -12,8 +12,8 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.api import CommandHost, CommandState, Context, Refused, Unclear, Verification
-from console.internal_api import Command, PendingUpdate, find_shell_text
+from console.api import CommandHost, CommandState, Context, PendingUpdate, Refused, Unclear, Verification
+from console.internal_api import Command, find_shell_text
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.output import describe_failure, override_output_limit
