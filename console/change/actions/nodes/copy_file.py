@@ -64,7 +64,8 @@ def plan_copy(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     found = inspection.file_comparison
     place = f"{question.path} on {get_machine_name(snapshot.nodes, target)}"
     actual = describe_change(found) if found else inspection.problem
-    check = Check(name=place, ok=found is not None, actual=actual, expected="can be replaced")
+    fix = "" if found else "correct this on the host, or in the stage of the runbook"
+    check = Check(name=place, ok=found is not None, actual=actual, expected="can be replaced", fix=fix)
     plan = Plan(title=f"Copy {place}", checks=(check.mark_if_unanswered(inspection.problem),))
     if found is None or found.is_unchanged:
         return plan
