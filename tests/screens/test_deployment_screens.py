@@ -28,6 +28,7 @@ pytestmark = pytest.mark.thorough
 
 RUNBOOK = Runbook.decode("settings", EXAMPLE, Path("/home/ann/settings.toml")).choose_stage_kinds({})
 TASKS = {task.key: task for task in list_tasks(RUNBOOK, {}, calm())}
+SCREENS = ("runbook-reading-copy", "runbook-asked-copy")
 RIGHTS = FileRights("root:parse", "640")
 
 

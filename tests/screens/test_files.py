@@ -8,6 +8,7 @@ from tests.documents import ANIMATION
 from tests.screens import (
     test_balancer_screens,
     test_connections_screens,
+    test_deployment_screens,
     test_detail_screens,
     test_file_update_screens,
     test_fleet_screens,
@@ -40,6 +41,7 @@ from tests.screens.approved import APPROVED, COLOURED_CASES, SCREENSHOTS, list_f
 CASES = (
     *test_balancer_screens.SCREENS,
     *test_connections_screens.SCREENS,
+    *test_deployment_screens.SCREENS,
     *test_detail_screens.SCREENS,
     *test_detail_screens.TOLD,
     *test_fleet_screens.SCREENS,
