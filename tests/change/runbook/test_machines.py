@@ -178,7 +178,9 @@ async def test_a_stopped_server_is_not_called_faulty_when_a_load_balancer_forget
 async def test_the_name_of_a_machine_means_the_node_that_a_parameter_needs(tmp_path: Path) -> None:
     async with open_site(tmp_path) as session:
         layout = session.file.layout
-    values = load_runbook("decommission", NO_CONFIG).complete_node_names({"server": "pw3", "member": "pw3"}, layout)
+    runbook = load_runbook("decommission", NO_CONFIG)
+    named = runbook.complete_node_names({**runbook.default_values, "server": "pw3", "member": "pw3"}, layout)
+    values = {name: named[name] for name in ("server", "member")}
     assert values == {"server": "app3", "member": "db3"}
 
 
