@@ -61,7 +61,12 @@ class ReadsRequestPath(Protocol):
     ) -> RequestPath:
         """Return the path from these ports; `services` are those of the node. Raises ShellError."""
 
+
+@runtime_checkable
+class ReadsApplicationStart(Protocol):
+    """A plugin for the facts of hosts that can find out when the application of a server has started."""
+
     async def read_application_start(
         self, node: str, ports: Collection[int], services: Sequence[NamedService]
     ) -> ApplicationStart:
-        """Return the oldest service at the end of that path, and its start. Raises Refused or ShellError."""
+        """Return the oldest service that answers on these ports, and its start. Raises Refused or ShellError."""

@@ -19,6 +19,7 @@ from console.ports.protocols.request_path import (
     NamedService,
     NamesService,
     PathService,
+    ReadsApplicationStart,
     ReadsRequestPath,
     RequestPath,
 )
@@ -53,7 +54,7 @@ async def verify_application(
 async def read_application_start(plugins: PluginInstances, node: str, ports: Collection[int]) -> ApplicationStart:
     """Raises Refused if it is unknown."""
     reader = plugins.host_facts
-    if node not in plugins.shell_name_by_node or not supports(reader, ReadsRequestPath):
+    if node not in plugins.shell_name_by_node or not supports(reader, ReadsApplicationStart):
         raise Refused("its host is not read")
     services = _list_named_services(plugins.services.get(node))
     if node in plugins.services and not services:  # its commands may restart a part of a unit, like supervisorctl
