@@ -39,11 +39,16 @@ def parse_ini(text: str) -> Iterator[tuple[int, str, str]]:
         yield number, name.strip(), value.strip()
 
 
+def normalize_for_yaml(text: str) -> str:
+    """Return a text with the same positions, which PyYAML reads as mongod reads the original."""
+    return SEPARATOR_PATTERN.sub(lambda spaces: " " * len(spaces[0]), SPECIAL_CHARACTER_PATTERN.sub("?", text))
+
+
 def compose_config(text: str) -> yaml.MappingNode | None:
     """The first YAML document, with the positions of this text; None if it is empty."""
     if line := find_ini_line(text):
         raise Refused(f"line {line}: name=value is the old format; `mongod --config FILE --outputConfig` prints YAML")
-    text = SEPARATOR_PATTERN.sub(lambda spaces: " " * len(spaces[0]), SPECIAL_CHARACTER_PATTERN.sub("?", text))
+    text = normalize_for_yaml(text)
     try:
         root = next(yaml.compose_all(text, yaml.BaseLoader), None)
     except yaml.MarkedYAMLError as error:

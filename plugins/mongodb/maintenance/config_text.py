@@ -1,7 +1,7 @@
 """Reads and changes one setting in a mongod.conf; comments and layout stay."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 import yaml
@@ -9,7 +9,17 @@ import yaml
 from console.api import Immutable, Refused
 from plugins._shared.host.managing_tools import find_managing_tool
 from plugins._shared.host.textfile import TextFile
-from plugins._shared.mongod_config import Entry, compose_config, get_line, get_text, parse_nodes, walk_entries
+from plugins._shared.mongod_config import (
+    Entry,
+    compose_config,
+    get_line,
+    get_text,
+    normalize_for_yaml,
+    parse_nodes,
+    walk_entries,
+)
+
+COMMENT_PATTERN = re.compile(r"#[^\r\n]*")
 
 
 class StoredSetting(Immutable):
@@ -103,31 +113,56 @@ def _add(text: str, mapping: yaml.MappingNode, keys: Sequence[str], value: str) 
             text = append_line(text, f"{'  ' * depth}{key}:" + (f" {value}" if depth == len(keys) - 1 else ""))
         return text
     column = mapping.value[0][0].start_mark.column
-    newline = "\r\n" if "\r\n" in text else "\n"
+    newline = _get_newline(text)
     lines = "".join(f"{newline}{' ' * (column + 2 * depth)}{name}:" for depth, name in enumerate(keys))
     end = _find_line_end(text, mapping)
     return f"{text[:end]}{lines} {value}{text[end:]}"
 
 
 def append_line(text: str, line: str) -> str:
-    newline = "\r\n" if "\r\n" in text else "\n"
+    newline = _get_newline(text)
     return text + ("" if text[-1:] in ("", "\n") else newline) + line + newline
 
 
 def _replace_value(text: str, node: yaml.Node, value: str) -> str:
     start = node.start_mark.index
-    end = node.end_mark.index
-    return text[:start] + (value if start < end else f" {value}") + text[end:]
+    if start == node.end_mark.index:
+        return f"{text[:start]} {value}{text[start:]}"
+    return _replace_span(text, range(start, _find_end(text, node)), value)
 
 
 def remove_setting(text: str, root: yaml.MappingNode, name: str) -> str:
-    """Also the blocks that have no other setting: mongod rejects an empty one."""
+    """Return the text without the setting, and without the blocks that have no other: mongod rejects an empty one."""
     entry = _find_outermost_entry(root, name)
-    before = text[: entry.key.start_mark.index]
+    start = entry.key.start_mark.index
     if entry.parent.flow_style:
-        return before + text[entry.value.end_mark.index :].lstrip().removeprefix(",").lstrip(" ")
-    _, newline, after = text[_find_line_end(text, entry.value) :].partition("\n")
-    return before.rstrip(" ") + after if newline else before.rstrip(" ").removesuffix("\n").removesuffix("\r")
+        rest = text[entry.value.end_mark.index :].lstrip().removeprefix(",").lstrip(" ")
+        return _replace_span(text, range(start, len(text) - len(rest)), "")
+    start = len(text[:start].rstrip(" "))
+    _, newline, rest = text[_find_line_end(text, entry.value) :].partition("\n")
+    edited = _replace_span(text, range(start, len(text) - len(rest)), "")
+    return edited if newline else edited.removesuffix("\n").removesuffix("\r")
+
+
+def _replace_span(text: str, span: range, replacement: str) -> str:
+    """Return the text with this span replaced. Each comment of the span moves to a line above it."""
+    line_start = max(text.rfind("\n", 0, span.start) + 1, int(text.startswith("\ufeff")))
+    line = text[line_start:]
+    indent = " " * (len(line) - len(line.lstrip(" ")))
+    newline = _get_newline(text)
+    comments = "".join(f"{indent}{match[0]}{newline}" for match in _list_comments(text) if match.start() in span)
+    return text[:line_start] + comments + text[line_start : span.start] + replacement + text[span.stop :]
+
+
+def _list_comments(text: str) -> Iterator[re.Match[str]]:
+    """Yield each comment. A `#` inside a name or a value begins none."""
+    position = 0
+    for token in yaml.scan(normalize_for_yaml(text), yaml.BaseLoader):
+        start = token.start_mark.index
+        if isinstance(token, yaml.ScalarToken) and token.style in ("|", ">"):  # its first line can have a comment
+            start = text.find("\n", start)
+        yield from COMMENT_PATTERN.finditer(text, position, start)
+        position = max(position, token.end_mark.index)
 
 
 def find_lines(text: str, root: yaml.MappingNode, name: str) -> range | None:
@@ -149,12 +184,20 @@ def _list_setting_names(entry: Entry) -> list[str]:
     return [inner.name for inner in entries if not isinstance(inner.value, yaml.MappingNode)]
 
 
-def _find_line_end(text: str, node: yaml.Node) -> int:
-    """Of its last value: for YAML, a block ends only after the comments below it."""
+def _find_end(text: str, node: yaml.Node) -> int:
+    """Return the position after the last value of the node. For YAML, a block ends only after the comments below it."""
     while isinstance(node, yaml.CollectionNode) and not node.flow_style:
         node = node.value[-1][1] if isinstance(node, yaml.MappingNode) else node.value[-1]
-    end = len(text[: node.end_mark.index].rstrip())
+    return len(text[: node.end_mark.index].rstrip())
+
+
+def _find_line_end(text: str, node: yaml.Node) -> int:
+    end = _find_end(text, node)
     return end + len(re.split(r"\r?\n", text[end:], maxsplit=1)[0])
+
+
+def _get_newline(text: str) -> str:
+    return "\r\n" if "\r\n" in text else "\n"
 
 
 def _format_flow(keys: Sequence[str], value: str | None) -> str:

@@ -3,7 +3,8 @@
 import pytest
 
 from console.api import Refused
-from plugins.mongodb.maintenance.config_text import read_setting, replace_setting
+from plugins.mongodb.maintenance.config_text import parse_settings, read_setting, replace_setting
+from plugins.mongodb.maintenance.new_member.config_edits import plan_edits
 
 
 @pytest.mark.parametrize("name", ["storage.oplogMinRetentionHours", "storage.wiredTiger.engineConfig.cacheSizeGB"])
@@ -39,13 +40,37 @@ def test_an_empty_section_and_a_dotted_name_are_used() -> None:
     [
         "storage:\n  dbPath: /data\nstorage.wiredTiger.engineConfig.cacheSizeGB: 2\n",
         "storage:\n  dbPath: /data\nstorage:\n  wiredTiger:\n    engineConfig:\n      cacheSizeGB: 2\n",
-        "storage:\n  dbPath: /data\n  wiredTiger.engineConfig:\n    cacheSizeGB: 2\t# half\n",
+        "storage:\n  dbPath: /data\n  wiredTiger.engineConfig:\n    cacheSizeGB: 2\t\n",
     ],
 )
 def test_a_setting_is_changed_and_removed_where_it_is(text: str) -> None:
     name = "storage.wiredTiger.engineConfig.cacheSizeGB"
     assert replace_setting(text, name, 3) == text.replace("2", "3")
     assert replace_setting(text, name, None) == "storage:\n  dbPath: /data\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("storage:\n  b: 1\n  a: 2\t# half\n", "storage:\n  b: 1\n  # half\n"),
+        ("b: 1\r\nstorage: # disk\r\n  # why\r\n\r\n  a: 2 # half", "b: 1\r\n# disk\r\n# why\r\n# half"),
+        ("\ufeffstorage: # disk\n  a: 2\n# next\nb: '#'\n", "\ufeff# disk\n# next\nb: '#'\n"),
+        ("storage: {b: 1,\n  a: # half\n  2}\n", "storage: {b: 1,\n  # half\n  }\n"),
+    ],
+)
+def test_the_comments_of_a_removed_setting_stay(text: str, expected: str) -> None:
+    assert replace_setting(text, "storage.a", None) == expected
+
+
+@pytest.mark.parametrize(
+    "value",
+    ["[a, # first\n    'b #c']", "\n    - a # first\n    - b#c", ">- # first\n    a,b #c"],
+)
+def test_the_comments_inside_a_replaced_value_stay(value: str) -> None:
+    text = f"net:\n  bindIp: {value}\n  # next\n  port: 1\n"
+    *_, (_, edited) = plan_edits(text, {"net.bindIp": "d"})
+    assert [line.strip() for line in edited.splitlines() if "#" in line] == ["# first", "# next"]
+    assert parse_settings(edited) == {"net.bindIp": "d", "net.port": "1"}
 
 
 def test_a_new_setting_follows_the_last_one_of_its_block() -> None:
