@@ -11,7 +11,7 @@ MemberConfigs = tuple[MemberConfig, ...]
 
 
 def list_member_configs(replica_set: ReplicaSet) -> MemberConfigs:
-    """In the order of the replica set's configuration."""
+    """Return the settings of each member, in the order of the replica set's configuration."""
     return tuple(to_member_config(member) for member in replica_set.members if member.configured)
 
 
@@ -89,7 +89,7 @@ def _describe_mismatch(wanted: MemberConfig, found: MemberConfig) -> str:
 
 
 def _differs_only_by_new_id(first: MemberConfig, second: MemberConfig) -> bool:
-    """A member gets its ID only when it is added."""
+    """Whether the options differ only in that one side has an `_id`. A member gets its ID only when it is added."""
     return drop_member_id(first.options) == second.options or drop_member_id(second.options) == first.options
 
 

@@ -17,13 +17,17 @@ class InstallationDifference(Immutable, kw_only=True):
     node: str
     item: ComparedItem
     description: str
-    """`differs from that of app1 and app2`."""
+    """The difference in words, such as `differs from that of app1 and app2`."""
     is_expected_value_unknown: bool
-    """No server is in service and no value is the most frequent, so any of them may be the right one."""
+    """Whether any of the values may be the right one, because no server is in service and none is the most frequent."""
 
 
 def list_differences(snapshot: Snapshot) -> list[InstallationDifference]:
-    """The right value is that of most servers in service, then of most in a pool; in a tie, all sides differ."""
+    """Return the items in which a server differs from the others.
+
+    The right value is that of most servers in service, and then that of most servers in a backend. In a tie, all sides
+    differ.
+    """
     variants: defaultdict[str, dict[str, tuple[ComparedItem, list[str]]]] = defaultdict(dict)
     for installation in snapshot.installations:
         for item in installation.items:

@@ -9,7 +9,7 @@ class ServiceIdentity(Immutable, kw_only=True):
     parts: tuple[str, ...] = ()
     """Its units, containers or virtual machine; they can be compared within one machine."""
     virtual_machine: str = ""
-    """Set if it is the whole machine; this can be compared within the cluster."""
+    """The virtual machine, if the service is the whole machine. This digest can be compared within the cluster."""
 
     def overlaps(self, other: ServiceIdentity) -> bool:
         return any(part in other.parts for part in self.parts)
@@ -25,15 +25,15 @@ class NodeLine(Immutable, kw_only=True):
     port: int | None = None
     """The port of its service, if several nodes share one address."""
     own_check_port: bool = False
-    """Its health check has a port in the settings of the check."""
+    """Whether its health check has a port in the settings of the check."""
     shell: bool = True
-    """The cluster file configures a shell for it."""
+    """Whether the cluster file configures a shell for it."""
     service: bool = False
-    """The cluster file configures its service."""
+    """Whether the cluster file configures its service."""
     size: bool = False
-    """The cluster file configures its size."""
+    """Whether the cluster file configures its size."""
     spare: bool = False
-    """Prepared and not in use yet."""
+    """Whether it is prepared and not in use yet."""
     also: tuple[str, ...] = ()
     """Other names and addresses of the same machine."""
     twin: str = ""
@@ -45,7 +45,7 @@ class NodeLine(Immutable, kw_only=True):
     config_path: str = ""
     """The mongod.conf of a container on the host."""
     disk: bool = False
-    """The cluster file configures how its disk is enlarged."""
+    """Whether the cluster file configures how its disk is enlarged."""
     service_units: tuple[str, ...] = ()
     """The values of `unit` in the table of its service."""
     log_files: tuple[str, ...] = ()
@@ -53,17 +53,19 @@ class NodeLine(Immutable, kw_only=True):
     machine: str = ""
     """The name of its machine if that has several roles; see identity/shared_machines.py."""
     system_id: str = ""
-    """Equal for nodes whose shells have reached the same system, also after its reboot; empty while unknown."""
+    """An ID that is equal for nodes whose shells have reached the same system, also after its reboot; empty while
+    unknown.
+    """
     service_identity: ServiceIdentity = ServiceIdentity()
 
     @property
     def machine_name(self) -> str:
-        """A machine with a single role has the name of its node."""
+        """The name of its machine. A machine with a single role has the name of its node."""
         return self.machine or self.name
 
     @property
     def failure_domain(self) -> str:
-        """Without a `domain`, the roles of one machine still fail together."""
+        """The group of nodes with which it fails: its `domain`, or else its machine if that has several roles."""
         return self.domain or self.machine
 
     @property
@@ -89,12 +91,12 @@ class Layout(Immutable, kw_only=True):
     nodes: tuple[NodeLine, ...] = ()
     balancers: tuple[BalancerLine, ...] = ()
     stale_after_s: float = 10.0
-    """Older observations count as unknown."""
+    """The age from which an observation counts as unknown."""
     persists_changes: bool = True
 
     @property
     def names(self) -> list[str]:
-        """Those of the nodes and load balancers, each once."""
+        """The names of the nodes and load balancers, each once."""
         return list(dict.fromkeys([node.name for node in self.nodes] + [line.name for line in self.balancers]))
 
     @property

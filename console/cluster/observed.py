@@ -26,7 +26,7 @@ from console.cluster.views import (
 )
 
 STALE_AFTER_INTERVALS = 2.5
-"""An observation counts for this many intervals of its source: one read may be late."""
+"""The number of intervals of its source for which an observation counts. One read may be late."""
 ACCESS_DENIAL_CODES = (
     ReasonCode.HOST_KEY,
     ReasonCode.CERTIFICATE_EXPIRED,
@@ -52,7 +52,7 @@ _SOURCE_NAME_FIELDS: dict[type[View], str] = {
     Installation: "node",
     FailoverStatus: "node",
 }
-"""The field with the name of the source; there is only one source of the other views."""
+"""For each kind of view, the field with the name of its source. The other kinds have only one source."""
 
 
 class Observation[ViewT: View](Immutable):
@@ -82,7 +82,10 @@ class LatestObservations:
         self._by_kind[kind][name] = observed
 
     def merge_after_layout_change(self, other: LatestObservations, unchanged_nodes: Collection[str]) -> None:
-        """Take the observations of `other`. Own ones stay for the same source, and for unchanged nodes."""
+        """Take over the observations of `other`, after the cluster file has changed.
+
+        The present observations stay for the same source, and for unchanged nodes.
+        """
         for kind in self._by_kind.keys() | other._by_kind.keys():
             own = self._by_kind[kind]
             new = other._by_kind[kind]
@@ -112,7 +115,7 @@ def get_source_key(view: View) -> tuple[type[View], str]:
 
 
 def is_unanswered(view: View) -> bool:
-    """The read gave no result, neither good nor bad."""
+    """Whether the read gave no result, neither good nor bad."""
     match view:
         case MemberView():
             return view.asked and view.itself.health is Health.UNKNOWN
@@ -127,7 +130,7 @@ def is_unanswered(view: View) -> bool:
 
 
 def is_access_denied(view: View) -> bool:
-    """The read failed because one side rejected the other; a busy machine cannot be the cause."""
+    """Whether the read failed because one side rejected the other; a busy machine cannot be the cause."""
     part = view.itself if isinstance(view, MemberView | SpareView) else view
     return classify(getattr(part, "reason", "")).code in ACCESS_DENIAL_CODES
 

@@ -24,7 +24,10 @@ from console.cluster.snapshot import (
 def replace_named[PartT: (AppServer, Balancer, Member, Node)](
     parts: tuple[PartT, ...], name: str, **changes: object
 ) -> tuple[PartT, ...]:
-    """The parts, with other values for the one of that name. Without one it is the same tuple, which caches know."""
+    """Return the parts, with other values for the one of that name.
+
+    If none has the name, the same tuple is returned, so that caches recognize it.
+    """
     if all(part.name != name for part in parts):
         return parts
     return tuple(replace(part, **changes) if part.name == name else part for part in parts)
@@ -41,7 +44,10 @@ def simulate_server_in_maint(snapshot: Snapshot, name: str) -> Snapshot:
 
 
 def simulate_server_ready(snapshot: Snapshot, name: str) -> Snapshot:
-    """An entry that only follows the state of another entry of this server returns with it."""
+    """Return the snapshot with this server set to ready.
+
+    An entry that only follows the state of another entry of this server returns with it.
+    """
     server = snapshot.find_app_server(name)
     can_return = server is not None and not server.entries_disabled_by_balancer
 
@@ -59,21 +65,24 @@ def follow_ready_source(entry: PoolMember) -> PoolMember:
 
 
 def simulate_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
-    """That server is in its pools and is counted."""
+    """Return the snapshot in which this server is in its backends, and is counted."""
     others = tuple(other for other in snapshot.app_servers if other.name != server.name)
     spares = tuple(spare for spare in snapshot.spare_servers if spare.name != server.name)
     return _drop_findings(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
 
 
 def simulate_member_down(snapshot: Snapshot, name: str) -> Snapshot:
-    """That member is down, and the others have held an election."""
+    """Return the snapshot in which this member is down, and the others have held an election."""
     lost = snapshot.find_member(name)
     remaining = simulate_member_absence(snapshot.replica_set, {lost.name}) if lost else snapshot.replica_set
     return _drop_findings(replace(snapshot, replica_set=remaining))
 
 
 def simulate_node_started(snapshot: Snapshot, name: str) -> Snapshot:
-    """The service of that node runs: a server is healthy, a member has caught up, a load balancer answers."""
+    """Return the snapshot in which the service of this node runs.
+
+    A server is then healthy, a member has caught up, and a load balancer answers.
+    """
     snapshot = replace(snapshot, nodes=replace_named(snapshot.nodes, name, service_state=ServiceState.RUNNING))
     if snapshot.find_balancer(name):
         balancers = tuple(_make_running(each) if each.name == name else each for each in snapshot.balancers)
@@ -89,7 +98,7 @@ def simulate_node_started(snapshot: Snapshot, name: str) -> Snapshot:
 
 
 def simulate_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
-    """The service of that node is stopped, and the other members have held an election."""
+    """Return the snapshot in which the service of this node is stopped, and the other members have held an election."""
     nodes = replace_named(snapshot.nodes, name, service_state=ServiceState.STOPPED)
     balancers = replace_named(snapshot.balancers, name, health=Health.DOWN)
     servers = replace_named(snapshot.app_servers, name, health=Health.DOWN)
@@ -104,14 +113,14 @@ def simulate_member_absence(replica_set: ReplicaSet, names: Set[str]) -> Replica
 
 
 def simulate_member_removed(snapshot: Snapshot, name: str) -> Snapshot:
-    """That member is removed from the configuration, so votes and majority are counted without it."""
+    """Return the snapshot without this member in the configuration. Votes and majority are counted again."""
     removed = snapshot.find_member(name)
     remaining = (member for member in snapshot.replica_set.members if member is not removed)
     return _with_members(snapshot, remaining) if removed else snapshot
 
 
 def simulate_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot:
-    """That member was added and has caught up; without a vote it has priority 0."""
+    """Return the snapshot in which this member was added and has caught up. Without a vote it has priority 0."""
     spare = next((s for s in snapshot.spare_members if name in (s.name, s.address)), None)
     joined = Member(
         name=spare.name if spare else name,
@@ -128,7 +137,7 @@ def simulate_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snap
 
 
 def simulate_priority(snapshot: Snapshot, name: str, priority: float) -> Snapshot:
-    """That member has this priority; a frozen one has 0."""
+    """Return the snapshot in which a member has this priority. For a frozen member, pass 0."""
     changed = snapshot.find_member(name)
     members = (replace(m, priority=priority) if m is changed else m for m in snapshot.replica_set.members)
     return _with_members(snapshot, members)
@@ -150,7 +159,7 @@ def _with_members(snapshot: Snapshot, members: Iterable[Member]) -> Snapshot:
 
 
 def _make_healthy(server: AppServer) -> AppServer:
-    """A new process has none of the faults that the load balancers have seen in the old one."""
+    """Return the server as it is after a start: up, and without the faults that were seen in its old process."""
     entries = tuple(
         replace(entry, check=Health.UP if entry.checked else entry.check, fault=None, saturated=False)
         for entry in server.entries
@@ -159,7 +168,7 @@ def _make_healthy(server: AppServer) -> AppServer:
 
 
 def _make_running(balancer: Balancer) -> Balancer:
-    """The checks with which its host follows a load balancer that was down pass again."""
+    """Return the load balancer as it is after a start. If it was down, the failover checks of its host pass again."""
     host = balancer.failover
     if host and balancer.health is not Health.UP:
         passing = {"can_become_master": True, "effective_priority": None, "failing_checks": ()}
@@ -168,7 +177,10 @@ def _make_running(balancer: Balancer) -> Balancer:
 
 
 def _mark_entries_known(snapshot: Snapshot, balancer: str, *, known: bool) -> Snapshot:
-    """The pool entries of a load balancer count only while it answers."""
+    """Return the snapshot with the entries of a load balancer marked as known or not.
+
+    They count only while it answers.
+    """
     if not snapshot.find_balancer(balancer):
         return snapshot
 
@@ -180,7 +192,7 @@ def _mark_entries_known(snapshot: Snapshot, balancer: str, *, known: bool) -> Sn
 
 
 def make_caught_up(member: Member, replica_set: ReplicaSet) -> Member:
-    """That member when it runs, and has all writes."""
+    """Return the member as it is when it runs and has all writes."""
     if member.up:
         return member
     state = MemberState.ARBITER if member.arbiter else MemberState.SECONDARY

@@ -17,11 +17,11 @@ from console.cluster.snapshot.bypass import RECENT_REQUEST_S, Bypass
 
 STATE_LABELS = {Admin.READY: "ready", Admin.DRAIN: "draining", Admin.MAINT: "in maintenance"}
 BalancerBypass = tuple[str, Bypass]
-"""With the name of its load balancer."""
+"""A bypass, after the name of its load balancer."""
 
 
 def is_out_of_service(server: AppServer) -> bool:
-    """Whether the entries of a server that are not ready have no sessions and get no requests (rule 1)."""
+    """Whether the entries of a server that are not ready have no sessions and get no requests."""
     return not (may_have_sessions(server) or describe_remaining_requests(server))
 
 
@@ -33,14 +33,17 @@ def may_have_sessions(server: AppServer) -> bool:
 
 
 def describe_state(server: AppServer) -> str:
-    """Completes "app2 is …" for a server that was drained or put into maintenance."""
+    """Return the words that complete "app2 is …" for a server that was drained or put into maintenance."""
     if is_out_of_service(server):
         return "out of service"
     return join_names(STATE_LABELS[entry.admin] for entry in _list_closed_entries(server))
 
 
 def describe_hold(snapshot: Snapshot, hold: Hold, now: datetime | None = None) -> str:
-    """`app2 is out of service: …`, with its owner and reason. A hold is only an intention, so the state decides."""
+    """Return a text such as `app2 is out of service: …`, with the owner and the reason of the hold.
+
+    A hold is only an intention, so the state in the text is the observed one.
+    """
     server = snapshot.find_app_server(hold.target)
     state = f"is {describe_state(server)}" if server else "is out of service"
     if server and any(entry.serving for entry in server.entries):
@@ -49,7 +52,7 @@ def describe_hold(snapshot: Snapshot, hold: Hold, now: datetime | None = None) -
 
 
 def gets_unwanted_requests(entry: PoolMember) -> bool:
-    """Whether an entry that is not ready gets requests which sticky clients cannot explain (rule 3).
+    """Whether an entry that is not ready gets requests which sticky clients cannot explain.
 
     Without a known rule, the requests of a drained server may be those of unknown sticky clients.
     """

@@ -14,7 +14,7 @@ from console.cluster.snapshot import Health, Node, Snapshot
 
 
 def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str:
-    """Why the cluster file still needs this node, with the way on; empty if it does not."""
+    """Return why the cluster file still needs this node, and what to do; empty if it is not needed."""
     if node.identity_problem:
         return node.identity_problem
     if not node.roles:
@@ -33,23 +33,23 @@ def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str:
 
 
 def is_in_use(snapshot: Snapshot, name: str, role: str) -> bool:
-    """Also if that is unknown."""
+    """Whether the node still has this role in the cluster, or that is unknown."""
     return bool(_describe_use(snapshot, name, role))
 
 
 def is_member_off(snapshot: Snapshot, name: str) -> bool:
-    """A spare that has not joined counts as off."""
+    """Whether the database of a node is off. A spare that has not joined counts as off."""
     member = snapshot.find_member(name)
     node = snapshot.find_node(name)
     return member is None or node is None or _is_off(member.health, node)
 
 
 def is_removed_and_off(snapshot: Snapshot, node: Node) -> bool:
-    """Whether to advise its removal from the file.
+    """Whether a node has left the cluster and is off, so that its removal from the cluster file is advised.
 
-    Not for a spare, for a load balancer, which may only have failed, or for a server that runs outside the backends,
-    which a reload of the load balancers may have dropped. Where DNS assigns the slots, a server leaves the backends
-    whenever it is off.
+    That is never advised for a spare, or for a load balancer, which may only have failed. Nor is it for a server that
+    runs outside the backends, which a reload of the load balancers may have dropped. Where DNS assigns the slots, it is
+    advised for no server, because a server leaves the backends whenever it is off.
     """
     if node.is_spare or "balancer" in node.roles:
         return False
@@ -60,7 +60,7 @@ def is_removed_and_off(snapshot: Snapshot, node: Node) -> bool:
 
 
 def describe_possible_clients(snapshot: Snapshot, name: str) -> str:
-    """Why this load balancer cannot leave, with the way on."""
+    """Return why this load balancer cannot be removed from the cluster file, and what to do."""
     balancer = snapshot.find_balancer(name)
     if balancer is None or not gives_no_sign_of_life(snapshot, name):
         return f"it may still get clients. Run `stop {name}` first"
@@ -71,6 +71,7 @@ def describe_possible_clients(snapshot: Snapshot, name: str) -> str:
 
 
 def _describe_use(snapshot: Snapshot, name: str, role: str) -> str:
+    """Return how a node still has this role, or why that is unknown, and what to do; empty if it has left the role."""
     if role == "member":
         if not (snapshot.replica_set.is_known and snapshot.replica_set.members):
             return "the replica set cannot be read. Run `config test`"
@@ -96,5 +97,5 @@ def _has_balancer_left(snapshot: Snapshot, name: str) -> bool:
 
 
 def _is_off(health: Health, node: Node) -> bool:
-    """Its service is down, or neither the service nor its host answers."""
+    """Whether the service of a node is down, or neither the service nor its host answers."""
     return health is Health.DOWN or (health is Health.UNKNOWN and node.has_shell and node.health is not Health.UP)

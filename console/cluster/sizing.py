@@ -10,7 +10,7 @@ from console.cluster.snapshot import Node, Size
 MIB = 2**20
 GIB = 2**30
 GB = 10**9
-"""Vendors' tables count in powers of ten, and a machine shows a little less than it was sold with."""
+"""A decimal gigabyte. Vendors' tables count in these, and a machine shows a little less than it was sold with."""
 
 
 class Need(Immutable, kw_only=True):
@@ -90,5 +90,5 @@ def is_size_unknown(node: Node) -> bool:
 
 
 def format_gb(size: float) -> str:
-    """`12 GB`, `3.9 GB`."""
+    """Return bytes as decimal gigabytes, such as `12 GB` or `3.9 GB`."""
     return f"{size / GB:.0f} GB" if size >= 10 * GB else f"{size / GB:.1f} GB".replace(".0 ", " ")

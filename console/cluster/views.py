@@ -52,7 +52,7 @@ class HealthView(Immutable, kw_only=True):
     If `reason` repeats it, it must come last, after `; error: `. Reports for other people leave that part out.
     """
     may_be_fault_of_check: bool = False
-    """A wrong path, port or protocol would fail in the same way. False if the server itself reports a fault."""
+    """Whether a wrong path, port or protocol would fail in the same way. False if the server itself reports a fault."""
 
 
 class LogReading(Immutable, kw_only=True):
@@ -60,7 +60,10 @@ class LogReading(Immutable, kw_only=True):
 
     first_s: float
     latest_s: float
-    """Several views can have the same counters, because the logs are read less often."""
+    """The time of the latest reading.
+
+    Several views can have the same counters, because the logs are read less often.
+    """
 
 
 class BalancerView(Immutable, kw_only=True):
@@ -70,7 +73,7 @@ class BalancerView(Immutable, kw_only=True):
     health: Health
     reason: str = ""
     is_managed: bool = True
-    """False if the plugin reads the servers, because it cannot reach the load balancer itself."""
+    """Whether the plugin reaches the load balancer itself; otherwise it reads the servers."""
     version: str = ""
     uptime_s: Uncompared[int | None] = None
     process_id: int | None = None
@@ -85,7 +88,7 @@ class BalancerView(Immutable, kw_only=True):
     servers: tuple[PoolMember, ...] = ()
     facts: BalancerFacts = BalancerFacts()
     log_reading: Uncompared[LogReading | None] = None
-    """Only for bundled plugins, with `facts.is_counted_in_logs`."""
+    """When the access logs were read; only for bundled plugins, with `facts.is_counted_in_logs`."""
 
     def twin(self, others: Iterable[BalancerView]) -> str:
         """Another load balancer with the same endpoint and backend, so one of them is wrong in the cluster file."""
@@ -134,13 +137,13 @@ class MemberView(Immutable, kw_only=True):
     election_timeout_s: float = 10.0
     operable: bool | None = None
     configurable: bool = True
-    """False if the operator's user may not change the configuration of the set."""
+    """Whether the operator's user may change the configuration of the set."""
     asked: bool = True
-    """False until the first complete read has ended."""
+    """Whether the first complete read has ended."""
     names: tuple[tuple[str, str], ...] = ()
     """(address in the configuration, another name that the configuration gives the same member: split horizons)."""
     access_control: bool | None = None
-    """False when the member accepts commands without a login; None while unknown."""
+    """Whether the member requires a login for commands; None while unknown."""
     write_concern: WriteConcern | None = None
     """The default write concern of the set, if this member could report it."""
     facts: ReplicaSetFacts = ReplicaSetFacts()
@@ -159,14 +162,17 @@ class HostView(Immutable, kw_only=True):
     disk_bytes: int | None = None
     disk_used_bytes: Uncompared[int | None] = None
     data_disk: Uncompared[DataDiskUsage | None] = None
-    """Measured on the host, so also while its member is down; None if unknown."""
+    """The disk of the data directory; None if unknown. It is measured on the host, so also while the member is down."""
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
     """CPUs that were busy since the previous read; None if unknown."""
     boot_id: str = ""
-    """Changes when the host is rebooted; empty if unknown."""
+    """An ID that changes when the host is rebooted; empty if unknown."""
     instance_id: str = ""
-    """Equal for the nodes of one running system; empty if unknown. The console sets it if the shell can tell."""
+    """An ID that is equal for the nodes of one running system; empty if unknown.
+
+    The console sets it if the shell can tell.
+    """
 
 
 class ServiceView(Immutable, kw_only=True):
@@ -182,7 +188,7 @@ class ServiceView(Immutable, kw_only=True):
     forced_stop: str = ""
     """What cuts the power of its machine if a stop takes too long; empty: nothing."""
     restarting: bool = False
-    """It has exited, and the service manager will start it again."""
+    """Whether the service has exited, and the service manager will start it again."""
     automatic_restart: AutomaticRestart | None = None
     boot_problem: str = ""
     """Why it would not start at boot; empty if it would, or if that is unknown."""
@@ -202,13 +208,16 @@ class SizeView(Immutable, kw_only=True):
     reason: str = ""
     in_use_bytes: Uncompared[int | None] = None
     includes_page_cache: bool = False
-    """`in_use_bytes` is that of a whole machine with its page cache, so the value read inside it is preferred."""
+    """Whether `in_use_bytes` is that of a whole machine with its page cache.
+
+    The value that is read inside the machine is then preferred.
+    """
     cpus_used: Uncompared[float | None] = None
     """CPUs that the node's own service used since the previous read; None if unknown."""
     most: Size = field(default_factory=Size)
     """The largest possible size, if known."""
     live: bool = False
-    """A new size takes effect at once; otherwise at the next start of the service."""
+    """Whether a new size takes effect at once, instead of at the next start of the service."""
     forbidden: str = ""
     """Why the user may not change it; empty if it may, or if that is unknown."""
     notes: tuple[str, ...] = ()
@@ -216,7 +225,7 @@ class SizeView(Immutable, kw_only=True):
     irremovable_limits: tuple[str, ...] = ()
     """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
     definition: SizeDefinition | None = None
-    """If the node is created again from a file: a resize is refused until that file has the new size."""
+    """The file from which the node is created again, if any. A resize is refused until that file has the new size."""
     subject: str = ""
     """The name of the unit or container that has this size; empty for a whole machine."""
 
@@ -254,7 +263,7 @@ class LeaseView(Immutable, kw_only=True):
     expired: Lease | None = None
     """The last lease, if it has expired without a release."""
     is_read_only: bool = False
-    """It was read although `health` is not UP; `reason` says why this console cannot write it."""
+    """Whether the data was read although `health` is not UP; `reason` then says why this console cannot write it."""
 
 
 class ResolvedHostsView(Immutable, kw_only=True):

@@ -18,35 +18,35 @@ class Effect(StrEnum):
     START = "start"
     RESTART = "restart"
     RESIZE = "resize"
-    """A restart only if the change needs one."""
+    """A change of size. The target is restarted only if the change needs that."""
     FREEZE = "freeze"
     UNFREEZE = "unfreeze"
     OTHER = "other"
-    """The target stays in service, as with a new weight."""
+    """Any effect with which the target stays in service, such as a new weight."""
 
     @property
     def is_temporary(self) -> bool:
-        """The target is out of service only while the plan runs."""
+        """Whether the target is out of service only while the plan runs."""
         return self in (Effect.RESTART, Effect.RESIZE)
 
     @property
     def takes_out_of_service(self) -> bool:
-        """The target is out of service afterwards."""
+        """Whether the target is out of service afterwards."""
         return self in (Effect.DRAIN, Effect.MAINT, Effect.STOP, Effect.REMOVE)
 
     @property
     def returns_to_service(self) -> bool:
-        """It returns a target that was taken out of service."""
+        """Whether the action puts a target back into service."""
         return self in (Effect.READY, Effect.START)
 
     @property
     def adds_traffic(self) -> bool:
-        """The target gets requests that it did not get before."""
+        """Whether the target gets requests that it did not get before."""
         return self.returns_to_service or self is Effect.ADD
 
     @property
     def stops_service(self) -> bool:
-        """The loss of the target is planned."""
+        """Whether the action stops the service of its target, so that the loss of the target is planned."""
         return self is Effect.STOP or self.is_temporary
 
     @property
@@ -56,7 +56,10 @@ class Effect(StrEnum):
 
     @property
     def changed_property(self) -> str:
-        """What it sets; of two changes of the same aspect, the later one replaces the earlier one."""
+        """The aspect of the target that the action sets: `state`, `membership`, `service`, or empty for none of these.
+
+        Of two changes of the same aspect, the later one replaces the earlier one.
+        """
         return next((changed_property for changed_property, effects in _ASPECTS.items() if self in effects), "")
 
 
@@ -83,7 +86,7 @@ class Activity(Immutable):
 
 
 def read_effect(stored: object, action: object = "") -> Effect:
-    """A stored effect; OTHER if this version does not know it.
+    """Return the effect for a stored value, or OTHER if this version does not know it.
 
     Fallback for version 0.1.0, which stored none: the names of its actions begin with their effects.
     """

@@ -1,22 +1,25 @@
-"""A way on which a load balancer sends requests to a server whatever its state is."""
+"""A route on which a load balancer sends requests to a server even while that server is drained."""
 
 from console.base.values.immutable import Immutable
 
 RECENT_REQUEST_S = 10.0
-"""For so long after a request, a server counts as getting requests."""
+"""How long after a request a server still counts as getting requests."""
 
 
 class Bypass(Immutable, kw_only=True):
     """A rule, or a backend that is not managed, through which requests reach a drained server."""
 
     route: str
-    """In the load balancer's own words, such as "`use-server` in app". Without conditions, which can hold secrets."""
+    """The route in the load balancer's own words, such as "`use-server` in app".
+
+    Its conditions are left out, because they can hold secrets.
+    """
     fix: str = ""
-    """What closes it, as a clause in the imperative; not needed if maintenance does."""
+    """What closes the route, as a clause in the imperative; not needed if maintenance closes it."""
     ends_with_maint: bool = False
     is_for_sticky_clients: bool = False
-    """Maintenance then does not move them."""
+    """Whether the route keeps sticky clients on the server, so that maintenance does not move them."""
     is_used: bool = False
-    """It has counters of its own, which show a session or a request within RECENT_REQUEST_S."""
+    """Whether the route has counters of its own, which show a session or a request within RECENT_REQUEST_S."""
     is_redispatched: bool = False
-    """If the server refuses the connection, another one gets the request."""
+    """Whether another server gets the request if this one refuses the connection."""

@@ -34,44 +34,53 @@ class Finding(Immutable, kw_only=True):
     subject: str
     message: str
     title: str = ""
-    """With measured values. It replaces the title that is declared for the code, if it is short enough."""
+    """A title with measured values. If it is short enough, it replaces the title that is declared for the code."""
     fix_action: str = field(default="", name="fix")
     """The action that fixes it, e.g. `drain app2`; empty if there is none."""
     cause: tuple[str, str] | None = None
     """The key of the finding of which this one is a consequence; only a cause has a next step."""
     nodes: tuple[str, ...] = ()
-    """Where the fault shows if the subject does not say it: the holder of an address, or all servers that share it."""
+    """The nodes on which the fault shows, if the subject does not name them.
+
+    Examples are the holder of an address, or all servers that share the fault.
+    """
     return_count: int = 0
     """How often a recurring fault has returned."""
     is_paused: bool = False
-    """A recurring fault is between two of its outages."""
+    """Whether a recurring fault is between two of its outages."""
     run_effect: Effect = Effect.OTHER
-    """What the run that it is about would do to its subject, if it were resumed."""
+    """What the unfinished run in this finding would do to the subject, if it were resumed."""
     faults: tuple[str, ...] = ()
-    """Where its code and subject can stand for different faults: a lasting text for each."""
+    """A lasting text for each fault, where the same code and subject can stand for different faults."""
 
     @property
     def key(self) -> tuple[str, str]:
-        """Its code and subject."""
+        """The code and the subject, which together identify the finding."""
         return self.code, self.subject
 
 
 class FaultTolerance(Immutable, kw_only=True):
-    """How many more losses service and writes tolerate."""
+    """How many more nodes of each tier can be lost before requests or writes fail."""
 
     app_servers: int = 0
     members: int = 0
     balancers: int = 0
     machines: int | None = None
-    """Whole machines, whichever they are; None if each machine has one role."""
+    """How many whole machines can be lost, whichever they are; None if each machine has one role."""
     must_clients_switch: bool = False
-    """There is no virtual address, so a load balancer can be lost only if its clients find another one themselves."""
+    """Whether clients must find another load balancer themselves after a loss, because there is no virtual address."""
     are_balancers_known: bool = True
-    """False if the load balancer is not managed; `balancers` is then 0, and is not shown."""
+    """Whether the load balancers can be counted.
+
+    False if the load balancer is not managed; `balancers` is then 0, and is not shown.
+    """
 
     @property
     def lowest_count(self) -> int:
-        """Of servers, members and machines; load balancers count only as part of a machine."""
+        """The lowest of the counts for servers, members and machines.
+
+        Load balancers count only as part of a machine.
+        """
         return min(count for count in (self.app_servers, self.members, self.machines) if count is not None)
 
     @property
@@ -100,10 +109,10 @@ class Lease(Immutable, kw_only=True):
     says: str
     """The change that is running, and its progress."""
     activity: Activity | None = None
-    """As in the claim; None if it was not stored."""
+    """The action, target and effect of the running change; None if they were not stored."""
     reason: str
     fence: int
-    """Incremented with each grant."""
+    """A number that rises each time the lease is granted."""
     ours: bool = False
     left_s: Uncompared[float]
     """Seconds until it expires."""
@@ -118,7 +127,7 @@ class SetChange(Immutable, kw_only=True):
     run: str
     at: datetime
     finished: bool
-    """Its run has ended; False while it runs, and after it was interrupted."""
+    """Whether its run has ended; False while it runs, and after it was interrupted."""
     ago_s: Uncompared[float]
     """Seconds since then, both by the clock of the replica set."""
 
@@ -131,7 +140,7 @@ class PlannedStop(Immutable, kw_only=True):
     since: datetime
 
     def describe(self, now: datetime | None = None) -> str:
-        """`stopped by ann@bastion1 at 02:00 UTC: disk swap`; `now` as in `format_time`."""
+        """Return a text such as `stopped by ann@bastion1 at 02:00 UTC: disk swap`; `now` is as in `format_time`."""
         return f"{self.describe_origin(now)}: {self.reason}"
 
     def describe_origin(self, now: datetime | None = None) -> str:
@@ -149,28 +158,32 @@ class Hold(Immutable, kw_only=True):
     until: datetime | None
     """When it should be back in service; None: no end."""
     stopped: bool = False
-    """Its service was stopped, too: the action `start` ends the hold."""
+    """Whether the service of the node was stopped, too. The action `start` then ends the hold."""
     later_stop: PlannedStop | None = None
-    """Its service was stopped during this hold: `start` ends only the stop."""
+    """A stop of the service that was made during this hold. `start` then ends only that stop."""
     fault: str = ""
     """What the node failed when it was taken out: `requests` or `health check`; empty if it worked."""
     is_downtime: bool = False
-    """It is a part of a planned downtime, in which a runbook takes all servers out."""
+    """Whether the hold is a part of a planned downtime, in which a runbook takes all servers out."""
     is_persisted: bool = False
-    """Stored by 0.7.0, whose downtime has disabled the server in the configuration without a mark."""
+    """Whether a downtime of version 0.7.0 has disabled the server in the configuration, without a mark."""
     dns_backends: tuple[str, ...] = ()
     """The backends in which DNS had given the server a slot. It can lose these while it is stopped. Those of another
     server of its service are `server/backend`."""
     key_marks: tuple[str, ...] = ()
-    """Those of the key files with which the server was in service until this hold; empty if they are unknown."""
+    """The checksums of the key files with which the server was in service until this hold; empty if unknown."""
 
     @property
     def stop(self) -> PlannedStop | None:
-        """None if no operator has stopped the service."""
+        """The stop of the node's service; None if no operator has stopped it."""
         return PlannedStop(owner=self.owner, reason=self.reason, since=self.since) if self.stopped else self.later_stop
 
     def describe(self, now: datetime | None = None) -> str:
-        """`drained by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`; `now` as in `format_time`."""
+        """Return who has taken the node out of service, when, until when, and why.
+
+        Example: `drained by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`. `now` is as in
+        `format_time`.
+        """
         if self.stopped and self.stop:
             return self.stop.describe(now)
         stop = f"; {self.later_stop.describe(now)}" if self.later_stop else ""
@@ -190,16 +203,22 @@ class PriorityHold(Immutable, kw_only=True):
     reason: str
     since: datetime
     earlier_lowered_priority: float | None = None
-    """That of the hold which this one replaces. The member keeps it if the run ends early, or is rolled back."""
+    """The lowered priority of the hold that this one replaces.
+
+    The member keeps it if the run ends early, or is rolled back.
+    """
     ends_with_start: bool = False
-    """A stop has lowered the priority, so `start` restores it. Otherwise only `unfreeze` does."""
+    """Whether a stop has lowered the priority, so that `start` restores it. Otherwise only `unfreeze` does."""
 
     def explains(self, priority: float) -> bool:
         """Whether a console has set this priority. Any other value is a later decision of the site."""
         return priority in (self.lowered_priority, self.earlier_lowered_priority)
 
     def describe(self, now: datetime | None = None) -> str:
-        """`priority lowered from 2 by ann@bastion1 at 02:00 UTC: kernel`; `now` as in `format_time`."""
+        """Return who has lowered the priority, when and why.
+
+        Example: `priority lowered from 2 by ann@bastion1 at 02:00 UTC: kernel`. `now` is as in `format_time`.
+        """
         since = format_time(self.since, "minutes", now)
         return f"priority lowered from {self.original_priority:g} by {self.owner} at {since}: {self.reason}"
 
@@ -224,7 +243,7 @@ class Approval(Immutable, kw_only=True):
     by: str = ""
     """The operator who answered."""
     agreed: bool | None = None
-    """None: not answered yet."""
+    """Whether that operator has agreed; None until there is an answer."""
 
     @property
     def run(self) -> str:
@@ -251,9 +270,9 @@ class Snapshot(Immutable, kw_only=True):
     """Application servers that are prepared and in no pool."""
     spare_members: tuple[SpareMember, ...] = ()
     lease: Lease | None = None
-    """None if it is free, or unknown: see `lease_error`."""
+    """The lease that a run holds now; None if it is free, or unknown (see `lease_error`)."""
     expired_lease: Lease | None = None
-    """Not released by its holder, whose change may be unfinished."""
+    """A lease that has expired without a release, so the change of its holder may be unfinished."""
     lease_error: str = ""
     """Why the lease cannot be read; empty if it can."""
     installations: tuple[Installation, ...] = ()
@@ -261,19 +280,25 @@ class Snapshot(Immutable, kw_only=True):
     holds_problem: str = ""
     """Why holds, freezes and approvals are unknown, and only as last read; empty if they are known."""
     downtime_run_state: Literal["", "running", "stopped", "ended"] = ""
-    """Of the runbook that has begun a planned downtime; empty if there is none, or if that is unknown."""
+    """The state of the runbook that has begun a planned downtime; empty if there is none, or if that is unknown."""
     pool_changes: PoolChanges = PoolChanges()
     persists_changes: bool = True
-    """False: the cluster file says that a tool owns the configuration of the load balancers."""
+    """Whether changes are written to the configuration of the load balancers.
+
+    False if the cluster file says that a tool owns that configuration.
+    """
     election_freezes: tuple[Bar, ...] = ()
     priority_holds: tuple[PriorityHold, ...] = ()
-    """As they are stored; `find_priority_hold` gives those that are in effect."""
+    """All stored holds on priorities; `find_priority_hold` gives those that are in effect."""
     approvals: tuple[Approval, ...] = ()
     load: Uncompared[Load] = Load()
     last_replica_set_change: SetChange | None = field(default=None, name="last_set_change")
     inspections: tuple[Inspection, ...] = ()
     evidence: tuple[Evidence, ...] = ()
-    """On the most important causes. It is added after the findings are made, so it cannot change them."""
+    """What the hosts show about the most important causes.
+
+    It is added after the findings are made, so it cannot change them.
+    """
     repairs: tuple[Repair, ...] = ()
     """The planned next steps for the most important causes; added like the evidence."""
     reboot_reports: tuple[RebootReport, ...] = ()
@@ -287,17 +312,20 @@ class Snapshot(Immutable, kw_only=True):
 
     @property
     def managed_balancers(self) -> tuple[Balancer, ...]:
-        """Only their health is an observation, and only they can be counted, changed or lost."""
+        """The load balancers that the console manages.
+
+        Only their health is observed, and only they can be counted, changed or lost.
+        """
         return tuple(balancer for balancer in self.balancers if balancer.is_managed)
 
     @property
     def unmanaged_balancer(self) -> Balancer | None:
-        """If the site has one, it is the only load balancer."""
+        """The load balancer that the console does not manage, or None. A site that has one has no other."""
         return next((balancer for balancer in self.balancers if not balancer.is_managed), None)
 
     @property
     def may_count_requests(self) -> bool:
-        """False if the load balancers count neither requests nor sessions, so that no such value will ever come."""
+        """Whether the load balancers count requests or sessions, or may do so once they have been read."""
         entries = (entry for server in self.app_servers for entry in server.entries)
         is_counted = any(entry.requests is not None or entry.sessions is not None for entry in entries)
         return is_counted or not any(server.entries for server in self.app_servers)
@@ -317,7 +345,7 @@ class Snapshot(Immutable, kw_only=True):
         return next((m for m in self.replica_set.members if name in (m.name, m.address)), None)
 
     def get_inspection(self, question: Question) -> Inspection:
-        """The latest answer; before the first one, an inspection without facts."""
+        """Return the latest answer to a question. Before the first answer, that is an inspection without facts."""
         request = question.request
         found = (inspection for inspection in self.inspections if inspection.request == request)
         return next(found, Inspection(request=request, problem=NOT_READ_YET_REASON))
@@ -353,7 +381,10 @@ class Snapshot(Immutable, kw_only=True):
         return next((installation for installation in self.installations if installation.node == name), None)
 
     def find_priority_hold(self, name: str) -> PriorityHold | None:
-        """The hold of a member counts only while its priority is lowered, because any program can restore that."""
+        """Return the hold on the priority of a member, if it is in effect.
+
+        A hold counts only while the priority is lowered, because any program can restore the priority.
+        """
         member = self.find_member(name)
         if member is None:
             return None
@@ -379,7 +410,7 @@ class Snapshot(Immutable, kw_only=True):
         return next(filter(None, map(self.find_balancer, list_service_nodes(self.nodes, name))), None)
 
     def is_unused_spare(self, node: Node) -> bool:
-        """The cluster file may still call a node a spare after it has joined."""
+        """Whether a node is a spare that has not joined. The cluster file may still call it a spare afterwards."""
         name = node.name
         return node.is_spare and not (self.find_app_server(name) or self.find_member(name) or self.find_balancer(name))
 
@@ -389,7 +420,10 @@ class Snapshot(Immutable, kw_only=True):
         return activity is not None and name in list_service_nodes(self.nodes, activity.target)
 
     def may_be_changed(self, server: str) -> bool:
-        """Whether a running change may set the state of this server. One of another server or a member cannot."""
+        """Whether a running change may set the state of this server.
+
+        A change of another server or of a member cannot.
+        """
         if self.lease is None:
             return False
         target = self.lease.activity.target if self.lease.activity else ""
@@ -397,7 +431,10 @@ class Snapshot(Immutable, kw_only=True):
         return not is_other_node or self.is_being_changed(server) or self.find_balancer_of_service(target) is not None
 
     def is_stopped_as_planned(self, name: str) -> bool:
-        """The record of a stop stays if the service is started by other means."""
+        """Whether an operator has stopped this node, and its service does not run.
+
+        The record of a stop is not enough, because it stays if the service is started by other means.
+        """
         node = self.find_node(name)
         return bool(self.find_planned_stop(name)) and not (node and node.service_state is ServiceState.RUNNING)
 
@@ -407,7 +444,7 @@ class Snapshot(Immutable, kw_only=True):
 
 @cache_by_identity
 def _index_servers(servers: tuple[AppServer, ...]) -> dict[str, AppServer]:
-    """By name, because callers look up each of thousands. If a name is repeated, the first one counts."""
+    """Return the servers by name, because callers look up each of thousands. Of equal names, the first counts."""
     return {server.name: server for server in reversed(servers)}
 
 

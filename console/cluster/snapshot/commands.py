@@ -10,18 +10,18 @@ class CommandHost(Immutable, kw_only=True):
     refusal: str = ""
     """Why no command can run there."""
     root_refusal: str = ""
-    """Why none can run as root, or as another user."""
+    """Why no command can run there as root, or as another user."""
     update_command: str = ""
     """The line that installs all updates of its packages; empty if its package manager is unknown."""
     is_lab: bool = False
-    """It belongs to a lab, whose nodes are all the operator's own machine."""
+    """Whether the host belongs to a lab, whose nodes are all the operator's own machine."""
 
 
 class CommandState(Immutable, kw_only=True):
-    """What became of one command. One with a record that neither runs nor has a result was cut off."""
+    """What became of one command. If it has a record, but neither runs nor has a result, it was cut off."""
 
     boot_id: str
-    """The present one of its machine."""
+    """The present boot ID of the machine on which the command was started."""
     is_booting: bool = False
     has_record: bool = False
     is_running: bool = False

@@ -9,7 +9,10 @@ from console.base.values.immutable import Immutable, Uncompared
 
 DISK_LIMIT_PERCENT = 90
 MIN_FREE_BYTES = 256 * 2**20
-"""A database reserves journal files of 100 MB, and a failed start may delete them: a full disk can have that free."""
+"""The free space below which a nearly full disk counts as full.
+
+A database reserves journal files of 100 MB, and a failed start may delete them, so a full disk can have that much free.
+"""
 MIN_FREE_INODES = 100
 
 
@@ -19,9 +22,9 @@ class DataDiskUsage(Immutable, kw_only=True):
     path: str
     used_bytes: int
     free_bytes: int
-    """Without the space that is reserved for root."""
+    """The free space, without what is reserved for root."""
     inodes: int = 0
-    """0 if the file system has no limit."""
+    """The number of inodes; 0 if the file system has no limit."""
     free_inodes: int = 0
 
     @property
@@ -41,7 +44,10 @@ class DataDiskUsage(Immutable, kw_only=True):
         return self.lacks_space or self.lacks_inodes
 
     def describe(self) -> str:
-        """Space comes first: a full XFS also reports that it has no inodes."""
+        """Return a text with the free space, or with the free inodes if only these are lacking.
+
+        Space comes first, because a full XFS also reports that it has no inodes.
+        """
         if self.lacks_inodes and not self.lacks_space:
             return f"{self.path} has {self.free_inodes} of {self.inodes} inodes free"
         return f"{self.path} has {format_bytes(self.free_bytes)} of {format_bytes(self.usable_bytes)} free"
@@ -80,9 +86,9 @@ class LayerSize(Immutable):
     offset_bytes: int = 0
     """Where a partition, or the data of a physical volume, begins in the layer below."""
     free_bytes: int = 0
-    """For a logical volume: the unused space of its group."""
+    """The unused space of the volume group; only for a logical volume."""
     extent_bytes: int = 1
-    """For a logical volume: its size is a multiple of this."""
+    """The unit of which the size of a logical volume is a multiple."""
     max_bytes: int | None = None
     limit_reason: str = ""
     """Why it cannot exceed `max_bytes`."""

@@ -21,11 +21,11 @@ class Quote(Immutable, kw_only=True):
     unaffected_peers: tuple[str, ...] = ()
     """Healthy nodes of the same tier whose logs were read, and do not have it."""
     is_doubtful: bool = False
-    """It is still being logged, but neither its time nor its nodes connect it with the fault."""
+    """Whether the error is still being logged, but neither its time nor its nodes connect it with the fault."""
     is_routine: bool = False
-    """It says what has happened, such as the status of a request, but not why."""
+    """Whether the text only says what has happened, such as the status of a request, but not why."""
     is_about_peer: bool = False
-    """It is about another program, as when a web server rejects the answer of its application."""
+    """Whether the text is about another program, as when a web server rejects the answer of its application."""
 
 
 class HostFact(Immutable, kw_only=True):
@@ -40,15 +40,15 @@ class HostFact(Immutable, kw_only=True):
     resource: str = ""
     """The `Resource` that is or was used up."""
     is_own_failure: bool = False
-    """A process has ended by an error of its own."""
+    """Whether a process has ended by an error of its own."""
     is_hidden_crash_loop: bool = False
-    """As in `Clue`."""
+    """Whether a process keeps ending and being started again, as in `Clue`."""
     open_files_limit: int | None = None
-    """Of a process that has ended."""
+    """The limit of open files that a process had when it ended."""
     unit_to_stop: str = ""
-    """It has a port that these nodes need."""
+    """The unit that has taken a port which these nodes need."""
     is_return: bool = False
-    """An operator has returned these nodes to service."""
+    """Whether an operator has returned these nodes to service."""
 
 
 class UnreadSource(Immutable, kw_only=True):
@@ -89,23 +89,23 @@ class Evidence(Immutable, kw_only=True):
     quotes: tuple[Quote, ...] = ()
     facts: tuple[HostFact, ...] = ()
     changes: tuple[HostFact, ...] = ()
-    """What has happened just before."""
+    """What has happened just before the fault."""
     read_log_count: int = 0
     unread: tuple[UnreadSource, ...] = ()
     awaited_nodes: tuple[str, ...] = ()
-    """They were asked, and have not answered yet."""
+    """The nodes that were asked, and have not answered yet."""
     unasked_node_count: int = 0
-    """Affected nodes that are not in the sample."""
+    """The number of affected nodes that are not in the sample."""
     start_times: tuple[tuple[str, datetime], ...] = ()
     """When the programs of affected nodes were last started or reloaded, where that is known."""
     outdated_nodes: tuple[str, ...] = ()
-    """Their files were changed around the fault or since, and are newer than their processes."""
+    """The nodes whose files were changed around the fault or since, and are newer than their processes."""
     is_one_operation_slow: bool = False
-    """No member had more than one slow operation at a time."""
+    """Whether no member had more than one slow operation at a time."""
     named_service: NamedService | None = None
     heavy_requests: HeavyRequests | None = None
 
     @property
     def is_empty(self) -> bool:
-        """Nothing says why."""
+        """Whether there is neither a quote nor a fact that explains the fault."""
         return not self.quotes and not self.facts

@@ -6,7 +6,7 @@ from console.base.values.immutable import Immutable, Uncompared
 from console.cluster.snapshot.states import ServiceState
 
 MAX_ADJUSTED_PRIORITY = 254
-"""Weights keep a priority between 1 and this."""
+"""The highest priority that weights can produce; the lowest is 1."""
 
 
 class VirtualRouter(Immutable, kw_only=True):
@@ -15,16 +15,23 @@ class VirtualRouter(Immutable, kw_only=True):
     name: str
     addresses: tuple[str, ...]
     router_id: int
-    """Equal on all hosts that share the addresses."""
+    """The ID of the group, which is equal on all hosts that share the addresses."""
     priority: int
     can_become_master: bool = field(default=True, name="is_eligible")
-    """It holds the addresses or would take them; False after a failed check."""
+    """Whether the host holds the addresses or would take them; False after a failed check."""
     preempts: bool = True
-    """It takes the addresses from a running host with a lower priority."""
+    """Whether the host takes the addresses from a running host with a lower priority."""
     check_weights: tuple[int, ...] = ()
-    """One for each check: negative is added to the priority on failure, positive on success; with 0 it withdraws."""
+    """The weight of each check.
+
+    A negative weight is added to the priority while its check fails, and a positive one while it passes. With 0, a
+    failure makes the host withdraw.
+    """
     has_reversed_check: bool = False
-    """The failure of a check raises the priority, or ends a withdrawal; that check is not in `check_weights`."""
+    """Whether the failure of a check raises the priority, or ends a withdrawal.
+
+    Such a check is not in `check_weights`.
+    """
     advertisement_interval_s: float = field(name="interval_s", default=1.0)
     """The time between two announcements of the holder."""
     effective_priority: int | None = None
@@ -34,7 +41,7 @@ class VirtualRouter(Immutable, kw_only=True):
     failing_checks: tuple[str, ...] = ()
     """The names of the checks that fail now."""
     drops_packets: bool = False
-    """As the holder, it drops what clients send to the addresses."""
+    """Whether the host, as the holder, drops what clients send to the addresses."""
 
     @property
     def current_priority(self) -> int:
@@ -42,12 +49,12 @@ class VirtualRouter(Immutable, kw_only=True):
 
     @property
     def highest_priority(self) -> int:
-        """While all checks pass."""
+        """The priority while all checks pass."""
         return self._adjust_priority(sum(weight for weight in self.check_weights if weight > 0))
 
     @property
     def lowest_priority(self) -> int:
-        """While all checks fail."""
+        """The priority while all checks fail."""
         return self._adjust_priority(sum(weight for weight in self.check_weights if weight < 0))
 
     @property
@@ -70,7 +77,7 @@ class StandbyResult(Immutable, kw_only=True):
     """Why its certificate and its answer were not checked."""
     age_s: Uncompared[float | None] = None
     is_silent: bool = False
-    """Its fault is that it gives no answer, which a firewall in front of this host alone would also explain."""
+    """Whether the fault is a missing answer, which a firewall in front of this host alone would also explain."""
 
     @property
     def has_passed(self) -> bool:
@@ -93,19 +100,19 @@ class FailoverStatus(Immutable, kw_only=True):
     addresses: tuple[str, ...] = ()
     """The virtual addresses that clients use."""
     held_addresses: tuple[str, ...] = ()
-    """Those that the host has now."""
+    """The virtual addresses that the host has now."""
     routers: tuple[VirtualRouter, ...] = ()
     forbidden: str = ""
     """Why the user may not start and stop the program; empty if it may."""
     program: str = ""
-    """Set by the console, like the ages: the name of the plugin."""
+    """The name of the plugin; set by the console, like the ages."""
     age_s: Uncompared[float | None] = None
     address_change_age_s: Uncompared[float | None] = field(name="change_age_s", default=None)
     """The age of the first read with these `held_addresses`; None if no read had others."""
     was_read_before_recovery: bool = False
-    """The site has stopped failing since this read, so the addresses may have moved."""
+    """Whether the site has stopped failing since this read, so that the addresses may have moved."""
     standby_result: StandbyResult | None = None
-    """Set by the console; None if the cluster file has no probe for it."""
+    """The result of a probe of this load balancer, set by the console; None if the cluster file has no such probe."""
     unchecked_reason: str = ""
     """Why `routers` lack the effective priorities, the failing checks, and whether they drop packets."""
 
@@ -136,7 +143,7 @@ class FailoverStatus(Immutable, kw_only=True):
 
     @property
     def is_stopped_and_disabled(self) -> bool:
-        """The host has no address and takes none, not even after a reboot."""
+        """Whether the host has no address and takes none, not even after a reboot."""
         return self.state is ServiceState.STOPPED and not self.starts_at_boot and not self.held_addresses
 
     @property
@@ -144,7 +151,7 @@ class FailoverStatus(Immutable, kw_only=True):
         return f"{self.program} on {self.node}"
 
     def find_router(self, address: str) -> VirtualRouter | None:
-        """None also while the program does not run."""
+        """Return this host's router for a virtual address; None if it has none, or if the program does not run."""
         return next((router for router in self.routers if self.is_running and address in router.addresses), None)
 
     def can_hold_address(self, address: str) -> bool:
@@ -153,7 +160,7 @@ class FailoverStatus(Immutable, kw_only=True):
 
     @property
     def role(self) -> str:
-        """One word for a table."""
+        """The state in one word, for a table, such as `holder`, `standby` or `fault`."""
         if self.held_addresses:
             return "holder"
         if not self.is_running:
@@ -163,7 +170,7 @@ class FailoverStatus(Immutable, kw_only=True):
         return "standby" if self.can_take_over else "fault"
 
     def describe(self) -> str:
-        """`holds 10.0.0.9`, `standby`, or `unknown: REASON`."""
+        """Return the state as a text, such as `holds 10.0.0.9`, `standby`, or `unknown: REASON`."""
         text = f"holds {', '.join(self.held_addresses)}" if self.held_addresses else self.role
         if self.held_addresses and not self.is_running:
             text += f", but is {self.state}"

@@ -9,7 +9,7 @@ class FileRights(Immutable):
     """Who may use a file."""
 
     owner: str
-    """`user:group`."""
+    """The user and the group, as `user:group`."""
     mode: str
     """Octal digits, without a leading zero."""
 
@@ -18,13 +18,17 @@ class FileRights(Immutable):
 
 
 class FileComparison(Immutable, kw_only=True):
-    """The marks tell versions apart. They have a key that only this process knows, so no content can be guessed."""
+    """The version and the rights of a file on a host, beside those of the file that would replace it.
+
+    The marks tell versions apart. They are made with a key that only this process knows, so no content can be guessed
+    from them.
+    """
 
     source_mark: str
     present_mark: str | None
-    """None if the host has no such file."""
+    """The mark of the file on the host; None if the host has no such file."""
     rights: FileRights
-    """Those that the copy gets."""
+    """The rights that the copy gets."""
     present_rights: FileRights | None
     changed_at: Uncompared[datetime | None] = None
     """When the host's file was last written, by the console's clock."""

@@ -1,4 +1,4 @@
-"""Facts about a node that only some actions need; they are read while it is planned or proved."""
+"""Facts about a node that only some actions need. They are read only while a plan or a proof asks for them."""
 
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -44,11 +44,11 @@ class MemberOperations(Immutable, kw_only=True):
     member: str
     operations: tuple[RunningOperation, ...] = ()
     is_truncated: bool = False
-    """Shorter ones were left out."""
+    """Whether shorter operations were left out."""
     backup_lock_id: str = ""
     """The ID of its backup lock; empty without one."""
     problem: str = ""
-    """Why they cannot be read."""
+    """Why the operations cannot be read."""
 
 
 class InspectionTopic(StrEnum):
@@ -159,12 +159,12 @@ class InspectionRequest(Immutable):
 
 
 class DataDirectory(Immutable):
-    """One directory on one host."""
+    """The identity of one directory on one host."""
 
     path: str
-    """Without symbolic links."""
+    """The path, with symbolic links resolved."""
     directory_id: str = field(name="identity")
-    """Differs for the same path on another host or file system."""
+    """An ID that differs for the same path on another host or file system."""
 
 
 class OldDataState(StrEnum):
@@ -189,7 +189,7 @@ class DataDirectoryInfo(Immutable, kw_only=True):
     primary_data_bytes: Uncompared[int | None] = field(name="source_bytes", default=None)
     """The disk space that the Primary uses for data, indexes and oplog."""
     is_in_use: bool | None = None
-    """A database has started on the files that are now in it; None: unknown."""
+    """Whether a database has started on the files that are now in it; None: unknown."""
     other_files: tuple[str, ...] = ()
     """The files and folders in it that are not the database's; they are never moved."""
     old_data_files: tuple[tuple[str, int], ...] = ()
@@ -219,7 +219,7 @@ class CacheFacts(Immutable, kw_only=True):
     size_bytes: int
     used_bytes: Uncompared[int] = 0
     is_size_explicit: bool = field(default=False, name="is_fixed")
-    """The member was started with a size, instead of choosing one."""
+    """Whether the member was started with a size, instead of choosing one."""
     config_path: str = ""
     """Empty if its configuration file was not read."""
     configured_bytes: int | None = field(default=None, name="stored_bytes")
@@ -244,24 +244,30 @@ class CertificateInfo(Immutable, kw_only=True):
     in_use: Certificate = field(name="served")
     on_disk: Certificate = field(name="stored")
     defects: tuple[str, ...] = ()
-    """Why clients or members would reject the stored one."""
+    """Why clients or members would reject the certificate in the file."""
     unchecked_parts: tuple[str, ...] = ()
-    """What could not be compared of the stored one, such as an encrypted key."""
+    """The parts of the file that could not be compared, such as an encrypted key."""
 
 
 class Verification(Immutable):
     """The result of a test before an operation."""
 
     is_passed: bool | None
-    """False only if a mismatch is proved; None: it could not be tested."""
+    """Whether the test has passed. It is False only if a mismatch is proved, and None if nothing could be tested."""
     detail: str
     """What was found, or why it could not be tested."""
     fix: str = ""
-    """A test that has passed with a fix has found a harmless difference, which is shown as a warning."""
+    """How to correct what was found.
+
+    A test that has passed with a fix has found a harmless difference, which is shown as a warning.
+    """
     is_port_elsewhere: bool = False
-    """Another program has the port of the node, such as a web server that passes requests on to the service."""
+    """Whether another program has the port of the node, such as a web server that passes requests on to the service."""
     is_unanswered: bool = False
-    """Set by the console: the test timed out, lost its connection or crashed, so an earlier mismatch stays."""
+    """Whether the test timed out, lost its connection or crashed, so that an earlier mismatch stays.
+
+    The console sets it.
+    """
     is_assumed: bool = False
     """Whether it has passed only because nothing contradicts it."""
     program: str = ""
@@ -272,13 +278,16 @@ class StopFacts(Immutable, kw_only=True):
     """Whether the service of a node may be stopped."""
 
     process: Verification
-    """The service runs this node."""
+    """The test that the service runs this node."""
     configuration: Verification | None
-    """The files on disk are valid, and do not move its data. None for an application without a known test."""
+    """The test that the files on disk are valid, and do not move the data; None if no such test is known."""
     application: Verification | None = None
-    """The service of a server has the processes that answer its requests. None if there is nothing to report."""
+    """The test that the service of a server has the processes that answer its requests.
+
+    None if there is nothing to report.
+    """
     sized_application: Verification | None = None
-    """The same for the unit or container that gets its size."""
+    """The same test for the unit or container that gets the size of the server."""
 
 
 class ApplicationStart(Immutable):
@@ -286,7 +295,7 @@ class ApplicationStart(Immutable):
 
     name: str
     started_at: datetime
-    """By the console's clock. Hosts report whole seconds, so it may have been up to a second later."""
+    """When it started, by the console's clock. Hosts report whole seconds, so it may have been up to a second later."""
 
     def is_before(self, moment: datetime) -> bool:
         return self.started_at + timedelta(seconds=1) < moment

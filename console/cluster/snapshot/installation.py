@@ -25,9 +25,9 @@ class ComparedItem(Immutable, kw_only=True):
     read_error: str = field(default="", name="problem")
     """Why it was not read."""
     is_default_path_missing: bool = field(default=False, name="is_optional")
-    """It does not exist, and its path is only a default."""
+    """Whether the file does not exist, and its path is only a default."""
     key_mark: str = ""
-    """For a key file that was read: a checksum of a few bits, which is equal in all consoles."""
+    """A checksum of a few bits, which is equal in all consoles; only for a key file that was read."""
 
     @property
     def title(self) -> str:
@@ -46,6 +46,6 @@ class Installation(Immutable, kw_only=True):
 
     @property
     def key_marks(self) -> tuple[str, ...]:
-        """Those of all its key files; empty unless each was read."""
+        """The checksums of all key files; empty unless each of them was read."""
         marks = tuple(item.key_mark for item in self.items if item.kind is ComparedItemKind.KEY_FILE)
         return marks if all(marks) else ()

@@ -7,7 +7,7 @@ from console.base.values.immutable import Immutable
 from console.cluster.snapshot.node import Node
 
 NOUN_BY_ROLE = {"balancer": "load balancer", "app": "server", "member": "member"}
-"""In the order of a request's path."""
+"""The noun for each role, in the order in which a request passes the tiers."""
 
 
 class MachineNodes(Immutable):
@@ -18,7 +18,7 @@ class MachineNodes(Immutable):
 
     @property
     def is_shared(self) -> bool:
-        """It has several roles, or one role several times."""
+        """Whether the machine has several roles, or one role several times."""
         return bool(self.nodes[0].machine)
 
     @property
@@ -36,7 +36,10 @@ class MachineNodes(Immutable):
 
     @property
     def latest_read_node(self) -> Node:
-        """Each node reads the host for itself, so their readings differ in age."""
+        """The node with the newest reading of the host.
+
+        Each node reads it for itself, so the readings differ in age.
+        """
         read = (node for node in self.nodes if node.age_s is not None)
         return min(read, key=lambda node: node.age_s or 0.0, default=self.main_node)
 
@@ -78,7 +81,10 @@ def find_machine(nodes: tuple[Node, ...], name: str) -> MachineNodes | None:
 
 
 def is_same_machine(node: Node, other: Node) -> bool | None:
-    """None if that is unknown. Only the hosts can show that they are two, because one may have several addresses."""
+    """Whether two nodes run on one machine; None if that is unknown.
+
+    Only the hosts can show that they are two, because one machine may have several addresses.
+    """
     if node.machine_name == other.machine_name:
         return True
     has_other_kernel = node.boot_id and other.boot_id and node.boot_id != other.boot_id
@@ -86,7 +92,10 @@ def is_same_machine(node: Node, other: Node) -> bool | None:
 
 
 def keep_one_per_machine(nodes: Iterable[Node]) -> Iterable[Node]:
-    """The node with the name of its machine, or else the first, so that a fact about a host is reported once."""
+    """Return one node of each machine, so that a fact about a host is reported once.
+
+    It is the node with the name of the machine, or else the first.
+    """
     by_machine: dict[str, Node] = {}
     for node in nodes:
         if node.name == node.machine or node.machine not in by_machine:
@@ -95,13 +104,13 @@ def keep_one_per_machine(nodes: Iterable[Node]) -> Iterable[Node]:
 
 
 def describe_node(node: Node) -> str:
-    """`pw2-db (member)`."""
+    """Return the name of a node with its roles, such as `pw2-db (member)`."""
     nouns = [noun for role, noun in NOUN_BY_ROLE.items() if role in node.roles]
     return f"{node.name} ({', '.join(nouns)})" if nouns else node.name
 
 
 def get_machine_name(nodes: tuple[Node, ...], node_name: str) -> str:
-    """A name that is no node counts as a machine of its own."""
+    """Return the name of the machine on which a node runs. A name that is no node counts as a machine of its own."""
     machine = find_shared_machine(nodes, node_name)
     return machine.name if machine else node_name
 

@@ -3,9 +3,15 @@
 from console.base.values.immutable import Immutable, Uncompared
 
 MIN_LONG_READ_S = 2.0
-"""A busy member always runs shorter reads. Drivers repeat most of them on another member."""
+"""The time from which a read counts as long.
+
+A busy member always runs shorter reads, and drivers repeat most of them on another member.
+"""
 MAX_CURSOR_PAUSE_S = 30.0
-"""A cursor that was not read for longer is forgotten, as in a shell that shows a first page. An export reads on."""
+"""The pause after which a cursor counts as forgotten, as in a shell that shows a first page.
+
+An export reads on sooner.
+"""
 
 
 class ConnectedClient(Immutable, kw_only=True):
@@ -25,19 +31,19 @@ class OpenRead(Immutable, kw_only=True):
     has_cursor: bool = False
     user: str = ""
     possible_clients: tuple[ConnectedClient, ...] = ()
-    """Between two batches, a cursor belongs to no connection. These are then all clients that may own it."""
+    """All clients that may own the read. Between two batches, a cursor belongs to no connection."""
     idle_s: Uncompared[float] = 0.0
     """How long ago its client has fetched a batch; 0 while it runs."""
 
 
 class MemberClients(Immutable, kw_only=True):
-    """What would not move to another member."""
+    """The reads and the clients of a member that would not move to another member."""
 
     long_reads: tuple[OpenRead, ...] = ()
-    """The longest first."""
+    """The reads that have run for a long time, the longest first."""
     forgotten_cursors: tuple[OpenRead, ...] = ()
-    """No run waits for them, because they would not end."""
+    """The cursors that nobody reads any more. No run waits for them, because they would not end."""
     direct_clients: tuple[ConnectedClient, ...] = ()
-    """They are connected to no other member."""
+    """The clients that are connected to no other member."""
     comparison_problem: str = ""
     """Why it is unknown whether there are direct clients."""

@@ -1,4 +1,4 @@
-"""The hosts."""
+"""The nodes of the cluster file, with the state of their hosts and services, and their sizes."""
 
 from math import isclose
 from typing import Any
@@ -36,7 +36,10 @@ class Size(Immutable, kw_only=True):
 
 
 def format_size(size: Size, memory_suffix: str = " of memory", *, is_rounded: bool = False) -> str:
-    """`2 cpus, 4 GiB of memory`; empty if no value is set. A plan needs the exact amounts that it sets."""
+    """Return a text such as `2 cpus, 4 GiB of memory`; empty if no value is set.
+
+    By default the amounts are exact, because a plan must show what it sets.
+    """
     format_amount = format_bytes if is_rounded else format_exact_bytes
     parts = (
         None if size.cpus is None else f"{size.cpus:g} {'cpu' if size.cpus == 1 else 'cpus'}",
@@ -51,7 +54,7 @@ class SizeDefinition(Immutable, kw_only=True):
     """The file from which a node is created again. A size that this file does not have is lost then."""
 
     place: str
-    """`the service db in /srv/compose.yaml`."""
+    """Where the size is defined, such as `the service db in /srv/compose.yaml`."""
     size: Size = Size()
     problem: str = ""
     """Why `size` is unknown."""
@@ -74,7 +77,7 @@ class ServicePart(Immutable, kw_only=True):
 
     name: str
     process_id: int = 0
-    """Of its main process; 0 without one."""
+    """The ID of its main process; 0 without one."""
     left_process_ids: tuple[int, ...] = ()
     """The processes that still run although it is stopped."""
 
@@ -92,38 +95,39 @@ class Node(Immutable, kw_only=True):
     disk_bytes: int | None = None
     disk_used_bytes: Uncompared[int | None] = None
     disk_usage_is_for_data_dir: Uncompared[bool] = field(default=False, name="is_data_disk")
-    """The disk is that of its member's data directory, because the root disk is less full or unknown."""
+    """Whether the disk values are those of the member's data directory, because the root disk is less full or unknown.
+    """
     data_disk: Uncompared[DataDiskUsage | None] = None
-    """Measured on the host, so also while its member is down; None if unknown."""
+    """The disk of the data directory; None if unknown. It is measured on the host, so also while the member is down."""
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
     """CPUs that this node itself keeps busy: its service where that is measured, else its host; None while unknown."""
     cpu_usage_error: Uncompared[str] = field(name="cpus_used_reason", default="")
     """Why `cpus_used` is unknown."""
     boot_id: str = ""
-    """Changes when the host is rebooted; empty while unknown."""
+    """An ID that changes when the host is rebooted; empty while unknown."""
     health: Health = Health.UNKNOWN
     reason: str = ""
     has_shell: bool = True
-    """The cluster file configures a shell for it; without one the host itself is not read."""
+    """Whether the cluster file configures a shell for it; without one the host itself is not read."""
     is_spare: bool = field(default=False, name="spare")
-    """Prepared but not in use: in no pool and in no replica set, and not counted."""
+    """Whether the node is prepared but not in use. It is then in no backend and no replica set, and is not counted."""
     identity_problem: str = ""
     """Why it is unknown which member or pool server it is; changes to it are refused meanwhile."""
     has_service: bool = False
-    """The cluster file configures its service."""
+    """Whether the cluster file configures its service."""
     service_state: ServiceState = field(default=ServiceState.UNKNOWN, name="service")
     service_state_reason: str = field(name="service_reason", default="")
     service_parts: tuple[ServicePart, ...] = ()
-    """Empty unless its service consists of units or containers."""
+    """The units or containers of its service; empty for other kinds of service."""
     start_stop_denial_reason: str = field(default="", name="service_denial_reason")
     """Why the user may not start and stop it."""
     stop_timeout_s: float | None = None
     """The longest that a stop may take, where its service manager has such a limit."""
     forced_stop: str = ""
-    """As in `ServiceView`."""
+    """What cuts the power of its machine if a stop takes too long; empty if nothing does."""
     service_restarting: bool = False
-    """It has exited, and the service manager will start it again."""
+    """Whether its service has exited, and the service manager will start it again."""
     automatic_restart: Uncompared[AutomaticRestart | None] = None
     boot_problem: str = ""
     """Why its service would not start at boot; empty if it would, or if that is unknown."""
@@ -133,18 +137,18 @@ class Node(Immutable, kw_only=True):
     """Each of its units that does not exist, with the name that it seems to have now."""
     service_state_age_s: Uncompared[float | None] = field(name="service_age_s", default=None)
     has_size_config: bool = field(default=False, name="has_size")
-    """The cluster file configures its size."""
+    """Whether the cluster file configures its size."""
     has_disk_config: bool = field(default=False, name="has_disk")
-    """The cluster file configures how its disk is enlarged."""
+    """Whether the cluster file configures how its disk is enlarged."""
     size: Size | None = None
-    """None if it could not be read."""
+    """What the node may use; None if that could not be read."""
     size_subject: str = ""
     """The unit or container that has this size; empty for a whole machine."""
     size_read_error: str = field(name="size_reason", default="")
     resize_denial_reason: str = ""
     size_reading_age_s: Uncompared[float | None] = field(name="size_age_s", default=None)
     can_resize_live: bool = False
-    """A new size takes effect at once; otherwise at the next start of the service."""
+    """Whether a new size takes effect at once, instead of at the next start of the service."""
     max_size: Size = Size()
     resize_notes: tuple[str, ...] = ()
     size_definition: SizeDefinition | None = None
@@ -155,17 +159,17 @@ class Node(Immutable, kw_only=True):
     machine: str = ""
     """The name of its machine if that has several roles."""
     system_id: str = ""
-    """As in `NodeLine`."""
+    """An ID that is equal for nodes whose shells have reached the same system; empty while unknown."""
     service_identity: ServiceIdentity = ServiceIdentity()
 
     @property
     def has_never_answered(self) -> bool:
-        """Its host was asked in vain, so its machine is not identified."""
+        """Whether its host cannot be reached and has never answered, so that its machine is not identified."""
         return not self.system_id and classify(self.reason).code in CONNECTION_FAILURES
 
     @property
     def machine_name(self) -> str:
-        """A machine with a single role has the name of its node."""
+        """The name of its machine. A machine with a single role has the name of its node."""
         return self.machine or self.name
 
     @property
@@ -174,7 +178,10 @@ class Node(Immutable, kw_only=True):
         return self.service_restarting and self.service_state is ServiceState.UNKNOWN
 
     def describe_service(self, nodes: str = "") -> str:
-        """`shop.service and nginx.service on app1`, or `the service of app1`; `nodes` replaces its name."""
+        """Return a text such as `shop.service and nginx.service on app1`, or `the service of app1`.
+
+        If `nodes` is given, it replaces the name of this node.
+        """
         parts = [part.name for part in self.service_parts]
         return f"{join_names(parts)} on {nodes or self.name}" if parts else f"the service of {nodes or self.name}"
 

@@ -5,20 +5,23 @@ from enum import StrEnum
 from console.base.values.immutable import Immutable, Uncompared
 
 MIN_LONG_WRITE_S = 2.0
-"""A busy Primary always runs shorter writes. Drivers repeat most of them, so they are neither named nor waited for."""
+"""The time from which a write counts as long.
+
+A busy Primary always runs shorter writes. Drivers repeat most of them, so they are neither named nor waited for.
+"""
 
 
 class WriteKind(StrEnum):
-    """Writes of one kind have the same fate in a step-down."""
+    """The kinds of write, by what happens to them in a step-down."""
 
     PLAIN = "plain"
-    """It fails, and what it has changed by then stays."""
+    """A write that fails. What it has changed by then stays."""
     RETRYABLE = "retryable"
-    """It fails, and the driver sends it once more, to the new Primary."""
+    """A write that fails, and that the driver sends once more, to the new Primary."""
     TRANSACTION = "transaction"
-    """It is aborted, and none of its changes stays."""
+    """A transaction. It is aborted, and none of its changes stays."""
     INDEX_BUILD = "index build"
-    """The command of the client fails, and the members go on with the build."""
+    """The build of an index. The command of the client fails, and the members go on with the build."""
 
 
 class OpenWrite(Immutable, kw_only=True):
@@ -28,13 +31,13 @@ class OpenWrite(Immutable, kw_only=True):
     kind: WriteKind
     command: str
     collection: str
-    """Empty for a transaction between two commands."""
+    """The collection that is written; empty for a transaction between two commands."""
     duration_s: Uncompared[float]
     client: str
     application: str = ""
     user: str = ""
     may_be_batch: bool = False
-    """The duration may be only that of the current statement, while the ID stays the same for the whole batch."""
+    """Whether the duration may be only that of the current statement, while the ID stays the same for a whole batch."""
 
 
 class OpenWrites(Immutable, kw_only=True):
@@ -42,4 +45,7 @@ class OpenWrites(Immutable, kw_only=True):
 
     writes: tuple[OpenWrite, ...] = ()
     accepts_writes: bool = True
-    """After the list was read. It is false from the moment at which a step-down begins to interrupt them."""
+    """Whether the member still accepted writes after the list was read.
+
+    It is false from the moment at which a step-down begins to interrupt them.
+    """

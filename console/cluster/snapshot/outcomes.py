@@ -56,14 +56,14 @@ class AnswerCounters(Immutable, kw_only=True, omit_defaults=True):
     resets: int = 0
     """Connections that a server has reset, where it is unknown whether the answer was complete."""
     response_bytes: int = 0
-    """Only needed with `resets`."""
+    """The bytes of all answers; only needed with `resets`."""
 
 
 class Traffic(Immutable, kw_only=True):
     """The outcomes of requests or writes in a period. Parts can be added, and totals subtracted."""
 
     succeeded: int = 0
-    """Answered without a failure; this includes `redirected`, `refused` and `delayed`."""
+    """Those that were answered without a failure; this includes `redirected`, `refused` and `delayed`."""
     failed: int = 0
     failed_refusals: int = 0
     """The failures that were 4xx answers. `availability/refusals.py` tells them from the usual ones in `refused`."""
@@ -73,7 +73,7 @@ class Traffic(Immutable, kw_only=True):
     redirected: int = 0
     refused: int = 0
     delayed: int = 0
-    """Answered far later than usual."""
+    """The successes that were answered far later than usual."""
     retried: int = 0
     abandoned: int = 0
     unanswered_requests: int = field(name="unanswered", default=0)
@@ -86,16 +86,16 @@ class Traffic(Immutable, kw_only=True):
     waiting: int = 0
     """Requests that wait unusually long at the end of the period."""
     longest_wait_s: float = 0.0
-    """0 if none has waited unusually long."""
+    """The longest wait; 0 if no request has waited unusually long."""
     succeeded_per_s: float = 0.0
-    """Without delay, between the last two reads only."""
+    """The rate of the successes that were not delayed, between the last two reads only."""
     symptom: Symptom | None = None
     is_recovering: bool = False
-    """The symptom is only in the older part of the period."""
+    """Whether the symptom is only in the older part of the period."""
     needs_more_readings: bool = field(name="pending", default=False)
-    """There are too few reads, or first signs of a fault."""
+    """Whether there are too few reads, or first signs of a fault."""
     has_undecided_refusals: bool = False
-    """Unusually many requests are refused or redirected. They have failed if that lasts."""
+    """Whether unusually many requests are refused or redirected. They have failed if that lasts."""
 
     @property
     def answered(self) -> int:
@@ -103,7 +103,7 @@ class Traffic(Immutable, kw_only=True):
 
     @property
     def served(self) -> int:
-        """Answered with what was asked for."""
+        """The number of requests that were answered with what was asked for."""
         return max(0, self.succeeded - self.redirected - self.refused)
 
     @property
@@ -121,7 +121,7 @@ class Traffic(Immutable, kw_only=True):
 
     @property
     def failure_ratio(self) -> float:
-        """From 0 to 1."""
+        """The share of the answers that were failures, from 0 to 1."""
         return self.failed / max(1, self.answered)
 
     @property

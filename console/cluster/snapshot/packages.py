@@ -10,13 +10,13 @@ class UpdateState(StrEnum):
 
     INSTALLABLE = "installable"
     HELD = "held"
-    """The site or its distribution holds it back on purpose."""
+    """The site or its distribution holds the update back on purpose."""
     BLOCKED = "blocked"
-    """Nobody holds it back, but it conflicts with other packages."""
+    """Nobody holds the update back, but it conflicts with other packages."""
 
 
 class UpdatedPart(StrEnum):
-    """What a package has, as far as an operator must know that before a patch."""
+    """The kinds of package whose update an operator must know of before a patch."""
 
     KERNEL = "kernel"
     DATABASE = "database"
@@ -31,4 +31,4 @@ class PendingUpdate(Immutable, kw_only=True):
     part: UpdatedPart | None = None
     installed_version: str | None = None
     new_version: str | None = None
-    """Both only for the database, and without the epoch."""
+    """The version after the update. Both versions are set only for the database, and have no epoch."""

@@ -14,7 +14,7 @@ class FailurePeriod(Immutable, kw_only=True):
     start_bounds: tuple[datetime, datetime] = field(name="start")
     end_bounds: tuple[datetime, datetime] | None = field(default=None, name="end")
     has_observed_request_failures: bool = field(default=True, name="is_measured")
-    """False if it shows only that a load balancer was down."""
+    """Whether requests were seen to fail; False if the period shows only that a load balancer was down."""
     totals: tuple[Traffic, Traffic] | None = None
     """What clients had got before it, and after its last failure; only from counters."""
 
@@ -24,14 +24,14 @@ class PastElection(Immutable, kw_only=True):
 
     term: int
     writes_stopped_at: datetime = field(name="stopped_at")
-    """The last write before it."""
+    """The time of the last write before the election."""
     writes_resumed_at: datetime = field(name="resumed_at")
     winner: str = ""
-    """Empty if no member remembers it."""
+    """The member that was elected; empty if no member remembers it."""
     voters: tuple[str, ...] = ()
     """The other members that are known to have taken part."""
     is_handover: bool | None = None
-    """The former Primary stepped down in good order; None if unknown."""
+    """Whether the former Primary stepped down in good order; None if unknown."""
 
 
 class MemberHistory(Immutable, kw_only=True):
@@ -42,14 +42,14 @@ class MemberHistory(Immutable, kw_only=True):
     reconnected_at: datetime | None = field(name="returned_at", default=None)
     """When the other members reached it again."""
     contact_lost_at: datetime | None = field(name="lost_at", default=None)
-    """Its last heartbeat, if it is down."""
+    """The time of its last heartbeat, if it is down."""
 
 
 class ReplicaSetHistory(Immutable, kw_only=True):
     """What the members of a replica set remember."""
 
     elections: tuple[PastElection, ...] = ()
-    """The oldest first."""
+    """The elections that were won, the oldest first."""
     members: tuple[MemberHistory, ...] = ()
     incomplete_reason: str = field(default="", name="problem")
     """Why elections may be missing."""
@@ -59,6 +59,6 @@ class AutomaticRestart(Immutable, kw_only=True):
     """The latest time that a service manager started a service again after it had exited."""
 
     count: int
-    """All such restarts since it was last started by hand."""
+    """The number of such restarts since the service was last started by hand."""
     exited_at: datetime
     started_at: datetime

@@ -27,7 +27,7 @@ class SavedState(Immutable, kw_only=True):
     admin: Admin | None
     """The state that it then gets; None: the file could not be read."""
     is_foreign: bool = False
-    """The site writes this file itself, so the console does not."""
+    """Whether the site writes this file itself, so that the console does not."""
     problem: str = ""
     """Why the file cannot be read or written; empty: it can."""
     conflict: str = ""
@@ -35,7 +35,7 @@ class SavedState(Immutable, kw_only=True):
     refuses_drain: str = ""
     """Why a drain is left out of the file, where it could do harm; empty: it is saved."""
     refuses_maint: str = ""
-    """The same for maintenance."""
+    """Why maintenance is left out of the file; empty: it is saved."""
     start_problem: str = ""
     """Why the load balancer cannot start with the file until it is saved again; empty: it can."""
 
@@ -75,15 +75,15 @@ class PoolMember(Immutable, kw_only=True):
     host_name: str = ""
     """The name from which the load balancer resolves that address; empty if there is none, or if unknown."""
     unresolved: bool = False
-    """The load balancer has disabled it because it cannot resolve that name."""
+    """Whether the load balancer has disabled it because it cannot resolve that name."""
     is_slot: bool = False
-    """DNS decides which machine this entry stands for. A server that leaves DNS can return in another slot."""
+    """Whether DNS decides which machine this entry stands for. A server that leaves DNS can return in another slot."""
     unpublished: bool = False
-    """The load balancer sends no clients to its whole backend."""
+    """Whether the load balancer sends no clients to its whole backend."""
     state_source: str = ""
-    """`backend/server`, if it is out of service because that entry is, whose state it follows."""
+    """The entry whose state this one follows, as `backend/server`; set only while that takes it out of service."""
     sticky: bool = False
-    """Clients are pinned to their server, by cookie or table: a drain does not move them."""
+    """Whether clients are pinned to their server, by cookie or table, so that a drain does not move them."""
     bypasses: tuple[Bypass, ...] = ()
     """The other ways on which this load balancer sends requests to the server while it is drained."""
     side_effects: tuple[str, ...] = ()
@@ -95,30 +95,32 @@ class PoolMember(Immutable, kw_only=True):
     long_connections: str = ""
     """What its sessions can be if they need not end with an answer: `WebSockets` or `TCP connections`."""
     slow_start_s: float | None = None
-    """After maintenance, its share of the requests rises over this time; None if at once, or if unknown."""
+    """The time over which its share of the requests rises after maintenance; None if at once, or if unknown."""
     is_starting_slowly: bool = False
-    """Its share is still rising."""
+    """Whether its share of the requests is still rising."""
     gets_late_requests: bool = False
-    """Set by the console: it is not ready, and its counter has just shown a new request."""
+    """Whether its counter has just shown a new request although it is not ready; set by the console."""
     has_no_clients: bool = False
-    """The server should get clients, but its access log shows none, while that of a peer does."""
+    """Whether the server should get clients, but its access log shows none, while that of a peer does."""
     unseen_clients_reason: str = ""
     """Why its access log cannot show whether it gets clients, while that of a peer shows some; empty: no doubt."""
     checked: bool = True
-    """A health check is configured for this server."""
+    """Whether a health check is configured for this server."""
     can_be_checked: bool = True
-    """False if its load balancer has no active health checks at all."""
+    """Whether its load balancer has active health checks at all."""
     is_assumed: bool = False
-    """Its load balancer is not managed, so `check` only repeats this console's own health check."""
+    """Whether `check` only repeats this console's own health check, because its load balancer is not managed."""
     flag_wait_s: float | None = None
-    """Its state is a flag on the server, which the load balancer gets this long to notice; None: it has no flag."""
+    """How long the load balancer gets to notice a change of the flag on the server; None if the state is not a flag."""
     flag_problem: str = ""
     """Why its flag cannot be read, or else why it cannot be changed; empty: it can."""
     check_reads_body: bool | None = None
-    """The check tests more than the status code; None if unknown."""
+    """Whether the check tests more than the status code; None if unknown."""
     retry_interval_s: float | None = None
-    """Without a health check: after a failed connection, it gets only one request in each such interval, until one
-    succeeds. None if it is not skipped, or if that is unknown."""
+    """The interval in which a server without a health check gets only one request after a failed connection.
+
+    That lasts until a request succeeds. None if the server is not skipped, or if that is unknown.
+    """
     limit: int | None = None
     """The load balancer's limit of sessions for the server."""
     errors: Uncompared[int | None] = 0
@@ -130,16 +132,19 @@ class PoolMember(Immutable, kw_only=True):
     errors_s: Uncompared[float | None] = None
     """Errors per second over the last seconds."""
     arrivals: Uncompared[int | None] = None
-    """Like `requests`, but counted before the answer; None where the two cannot be told apart."""
+    """The requests that have arrived, counted before their answers; None where that cannot be told from `requests`."""
     answers: Uncompared[AnswerCounters | None] = None
-    """None where the load balancer counts nothing else."""
+    """The further counters of its answers; None where the load balancer has none."""
     traffic: Uncompared[Traffic | None] = None
-    """Set by the console from successive reads, like the rates, `fault` and `saturated`."""
+    """The outcomes of its recent requests.
+
+    The console sets them from successive reads, like the rates, `fault` and `saturated`.
+    """
     fault: Fault | None = None
     saturated: bool = False
-    """It has been at its limit of sessions, or has had a queue, for some seconds."""
+    """Whether it has been at its limit of sessions, or has had a queue, for some seconds."""
     dynamic: bool | None = None
-    """Added at run time and not in the load balancer's configuration: gone after the next reload; None: unknown."""
+    """Whether it was added at run time only, so that it is gone after the next reload; None if unknown."""
     written_weight: int | None = None
     """The weight in the load balancer's configuration, which a reload restores; None: unknown."""
     options: str = ""
@@ -147,19 +152,20 @@ class PoolMember(Immutable, kw_only=True):
     refuses_deletion: str = ""
     """Why the load balancer cannot delete it while it runs; empty: it can."""
     is_deleted_by_reload: bool = False
-    """Only the removal of its line and a reload delete it, although its backend can delete other servers."""
+    """Whether only the removal of its line and a reload delete it, although its backend can delete other servers."""
     lost: Admin | None = None
     """The state that it was set to and lost when its load balancer was reloaded."""
     saved: SavedState | None = None
-    """None: no state file applies to it."""
+    """Its state in the load balancer's state file; None if no such file applies to it."""
     backup: bool = False
-    """It gets clients only when no regular server of the backend is usable."""
+    """Whether it gets clients only when no regular server of the backend is usable."""
     position: int = 0
     """Its place in the load balancer's list of servers: of several backups, the first usable one takes over."""
     stopping: bool = False
-    """Its health check reports that it must get no new clients, or its `state_source` is drained."""
+    """Whether its health check reports that it must get no new clients, or its `state_source` is drained."""
     agent: bool | None = None
-    """An agent on the server may change its state and weight. False: it is disabled now; None: there is none."""
+    """Whether an agent on the server may change its state and weight; False if that is disabled now, None without one.
+    """
     agent_interval_s: float = 0.0
     """How often its agent is asked."""
     changed_s: Uncompared[int | None] = None
@@ -169,22 +175,25 @@ class PoolMember(Immutable, kw_only=True):
     downtime_s: Uncompared[int] = 0
     """The total length of those times."""
     known: bool = True
-    """The load balancer answers; otherwise this is its last known state, and does not count as serving."""
+    """Whether the load balancer answers; otherwise this is its last known state, and does not count as serving."""
 
     @property
     def serving(self) -> bool:
-        """It takes new clients; a backup does so when no regular server is usable."""
+        """Whether this entry takes new clients; a backup does so when no regular server is usable."""
         usable = self.check is not Health.DOWN and not self.stopping and self.weight > 0
         return self.known and self.admin is Admin.READY and usable and not self.unpublished
 
     @property
     def is_held_by_agent(self) -> bool:
-        """It is out of service while its agent decides. A console turns the agent off before it sets a state."""
+        """Whether this entry is out of service while its agent decides.
+
+        A console turns the agent off before it sets a state.
+        """
         return bool(self.agent) and self.admin is not Admin.READY
 
     @property
     def lacks_check(self) -> bool:
-        """No health check is configured, although its load balancer could have one."""
+        """Whether no health check is configured, although its load balancer could have one."""
         return self.can_be_checked and not self.checked
 
     @property
@@ -193,34 +202,39 @@ class PoolMember(Immutable, kw_only=True):
 
     @property
     def is_always_ready(self) -> bool:
-        """Nothing can take it out of service: it gets requests until its load balancer notices a failure."""
+        """Whether nothing can take it out of service, so that it gets requests until its load balancer notices a
+        failure.
+        """
         return self.is_assumed and not self.has_flag
 
     @property
     def saves_state(self) -> bool:
-        """This console writes the state file that applies to it."""
+        """Whether this console writes the state file that applies to it."""
         return self.saved is not None and not self.saved.is_foreign and not self.saved.problem
 
     @property
     def differs_from_saved(self) -> bool:
-        """The state file has another state; one that an agent has requested needs no saving."""
+        """Whether the state file has another state than this entry.
+
+        A state that an agent has requested needs no saving.
+        """
         if self.saved is None or self.saved.admin in (None, self.admin):
             return False
         return not (self.agent and self.saved.admin is Admin.READY)
 
     @property
     def needs_saving(self) -> bool:
-        """Setting its present state again would correct the state file."""
+        """Whether setting its present state again would correct the state file."""
         return self.saved is not None and self.saved.predict_save(self.admin) != self.saved
 
     @property
     def is_saved_out_of_service(self) -> bool:
-        """A new process takes it out of service, because of a state file that consoles write."""
+        """Whether a new process takes it out of service, because of a state file that consoles write."""
         return self.saved is not None and not self.saved.is_foreign and self.saved.admin in (Admin.DRAIN, Admin.MAINT)
 
     @property
     def is_impaired(self) -> bool:
-        """It fails real requests or cannot take more, whatever its health check reports."""
+        """Whether this entry fails real requests or cannot take more, whatever its health check reports."""
         return self.fault is not None or self.saturated
 
     @property
@@ -250,21 +264,24 @@ class WrittenLine(Immutable, kw_only=True):
     """A server's line in the load balancer's configuration, in the load balancer's own syntax."""
 
     max_text_length: ClassVar[int] = 4096
-    """A plan writes these texts back, so they are not cut like others."""
+    """The length at which its texts are cut. It is higher than elsewhere, because a plan writes them back."""
     server: str
     line: str
     ready: str
-    """The same for a server that is to be ready after a reload."""
+    """The line for a server that is to be ready after a reload."""
     maint: str
-    """The same for a server that is to be in maintenance."""
+    """The line for a server that is to be in maintenance."""
     weighed: str
-    """The same with `{weight}` for its weight."""
+    """The line with `{weight}` in place of its weight."""
     address: str = ""
-    """As the line has it; empty if unknown."""
+    """The address as the line has it; empty if unknown."""
     is_disabled_by_hand: bool = False
-    """It disables the server, but lacks the mark that `maint` has. `ready` leaves such a line as it is."""
+    """Whether the line disables the server, but lacks the mark that `maint` has.
+
+    `ready` leaves such a line as it is.
+    """
     is_saved_out_of_service: bool = False
-    """Only for a stopped load balancer: it would start with this server out of service, because of its state file."""
+    """Whether a stopped load balancer would start with this server out of service, because of its state file."""
     is_backup: bool = False
 
     @property
@@ -299,13 +316,13 @@ class StateOverride(Immutable, kw_only=True):
     server: str
     path: str
     states: tuple[Admin, ...] = ()
-    """Those that the line cannot give to the server."""
+    """The states that the line cannot give to the server."""
     weight: int | None = None
     """The weight that the line cannot give to it."""
     port: int | None = None
     """The port that the line has, and the server does not get."""
     is_read: bool = True
-    """False: the file could not be read, so `states` has all that it may overrule."""
+    """Whether the file could be read. If not, `states` has all that it may overrule."""
 
 
 class ServerModel(Immutable, kw_only=True):
@@ -334,32 +351,35 @@ class Backend(Immutable, kw_only=True):
     refuses_ending: str = ""
     """Why the sessions of a server cannot be ended; empty: they can."""
     checks: bool = True
-    """A server that joins is health-checked, once that is asked for."""
+    """Whether a server that joins is health-checked, once that is asked for."""
     agents: bool = False
-    """A server that joins has an agent check, which may change its state and weight."""
+    """Whether a server that joins has an agent check, which may change its state and weight."""
     all_backups: bool = False
-    """When no regular server is usable, all backups take over; otherwise the first one alone."""
+    """Whether all backups take over when no regular server is usable; otherwise only the first one does."""
     lasts: bool = False
-    """Changes at run time are also written to the configuration, so they survive a reload."""
+    """Whether changes at run time are also written to the configuration, so they survive a reload."""
     forgets_drain: bool = False
-    """An exception to `lasts`: a drain is not written, and the addition or deletion of a server is a reload."""
+    """Whether a drain is not written although `lasts` is set. The addition or deletion of a server is then a reload."""
     options: str = ""
     """Parameters of a new server, in the load balancer's own syntax; `{server}` is replaced with its name."""
     backup_option: str = ""
-    """Appended to `options` and `line`, it makes a new server a backup; empty: there is none."""
+    """The option that makes a new server a backup when appended to `options` and `line`; empty if there is none."""
     line: str = ""
     """What a server needs in the load balancer's configuration to survive a reload, with `{server}`, `{address}` and
     `{weight}`."""
     closed_line: str = ""
-    """The same for a server that a reload adds in maintenance; empty: servers are not changed by a reload."""
+    """The line for a server that a reload adds in maintenance; empty if servers are not changed by a reload."""
     prefers_reload: bool = False
-    """A server that is added at run time lacks a setting until the next reload, and this console can reload."""
+    """Whether a reload is the better way to add a server.
+
+    One that is added at run time then lacks a setting until the next reload, and this console can reload.
+    """
     models: tuple[ServerModel, ...] = ()
     """The servers whose settings differ from those in `options` and `line`."""
     host_pattern: str = "{server}"
     """The usual host name of a server, for `{host}` in `options` and `line` if its own is not known."""
     needs_ip: bool = False
-    """It does not resolve the name of a server that is added at run time."""
+    """Whether a server that is added at run time needs an IP address, because its name is not resolved."""
     notes: tuple[str, ...] = ()
     """Notes for the operator on servers that are added."""
     refuses_lines: str = "its configuration cannot be read"
@@ -374,9 +394,9 @@ class Backend(Immutable, kw_only=True):
     free_slots: tuple[str, ...] = ()
     """The entries that wait for an address from DNS."""
     closed_slots: tuple[str, ...] = ()
-    """Those of them that have kept the drain or maintenance of their last server, and pass it on to the next one."""
+    """The free slots that have kept the drain or maintenance of their last server, and pass it on to the next one."""
     has_vacated_slot: bool = False
-    """A free slot is known to have had a server."""
+    """Whether a free slot is known to have had a server."""
 
     def options_of(self, server: str, host: str = "") -> str:
         """The parameters with which a server of that name is added."""
@@ -404,7 +424,7 @@ class Backend(Immutable, kw_only=True):
         )
 
     def _insert_names(self, text: str, server: str, host: str) -> str:
-        """Without a full host name, the server is taken to be named like its peers."""
+        """Fill in `{host}` and `{server}`. Without a full host name, the server is taken to be named like its peers."""
         if "." not in host:
             host = self.host_pattern.replace("{server}", host or server)
         return text.replace("{host}", host).replace("{server}", server)
@@ -419,7 +439,7 @@ class PoolChanges(Immutable, kw_only=True):
 
 
 def sum_sessions(entries: Iterable[PoolMember]) -> int | None:
-    """None if the sessions of any entry are unknown."""
+    """Return the sessions of all these entries together; None if those of any entry are unknown."""
     counts = [entry.sessions for entry in entries]
     return None if None in counts else sum(count or 0 for count in counts)
 
@@ -451,7 +471,9 @@ class AppServer(Immutable, kw_only=True):
 
     @property
     def is_serving(self) -> bool:
-        """It passes its own health check, takes clients from at least one load balancer, and answers them."""
+        """Whether the server passes its own health check, takes clients from at least one load balancer, and answers
+        them.
+        """
         serving = [entry for entry in self.entries if entry.serving]
         return self.health is Health.UP and bool(serving) and not any(e.fault or e.has_no_clients for e in serving)
 
@@ -468,17 +490,17 @@ class AppServer(Immutable, kw_only=True):
 
     @property
     def has_flag(self) -> bool:
-        """A flag on it takes it out of a load balancer that is not managed."""
+        """Whether a flag on it takes it out of a load balancer that is not managed."""
         return any(entry.has_flag for entry in self.entries)
 
     @property
     def is_always_ready(self) -> bool:
-        """Its load balancer is not managed, and it has no flag."""
+        """Whether nothing can take it out of service: its load balancer is not managed, and it has no flag."""
         return any(entry.is_always_ready for entry in self.entries)
 
     @property
     def is_held_by_agent(self) -> bool:
-        """It is out of service only where its agent decides, which would repeat its request after a `ready`."""
+        """Whether it is out of service only where its agent decides, which would repeat its request after a `ready`."""
         closed = [entry for entry in self.known_pool_entries if entry.admin is not Admin.READY]
         return bool(closed) and all(entry.is_held_by_agent for entry in closed)
 
@@ -521,7 +543,7 @@ class Balancer(Immutable, kw_only=True):
     name: str
     plugin: str = ""
     is_managed: bool = True
-    """False: this console can neither read nor change it. UP then only means that its entries count."""
+    """Whether this console can read and change it. If not, the health UP only means that its entries count."""
     address: str = ""
     domain: str = ""
     health: Health = Health.UNKNOWN
@@ -529,28 +551,28 @@ class Balancer(Immutable, kw_only=True):
     version: str = ""
     uptime_s: Uncompared[int | None] = None
     process_id: int | None = None
-    """A new one means a restart or a reload: changes made at run time are lost."""
+    """The ID of its process. A new one means a restart or a reload, in which changes made at run time are lost."""
     reloads: int = 0
     """Reloads and restarts since this console started."""
     writable: bool | None = None
-    """This console's connection may make changes; None if unknown."""
+    """Whether this console's connection may make changes; None if unknown."""
     read_only_reason: str = ""
     backend_names: tuple[str, ...] = field(default=(), name="backends")
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
     facts: BalancerFacts = BalancerFacts()
     failover: FailoverStatus | None = None
-    """None: the cluster file gives it no virtual address."""
+    """The state of its virtual addresses; None if the cluster file gives it none."""
     age_s: Uncompared[float | None] = None
 
     @property
     def accepts_clients(self) -> bool:
-        """It is not known to be down, or to have a closed or full frontend."""
+        """Whether it may accept clients: it is not known to be down, or to have a closed or full frontend."""
         return self.health is not Health.DOWN and not any(route.is_blocking_clients for route in self.facts.frontends)
 
     @property
     def can_take_over(self) -> bool:
-        """It accepts clients, and its host has or would take their virtual addresses, and would serve them."""
+        """Whether it accepts clients, and its host has or would take their virtual addresses, and would serve them."""
         return self.accepts_clients and (self.failover is None or self.failover.can_take_over)
 
     def find_backend(self, backend: str) -> Backend | None:
@@ -561,7 +583,10 @@ class Balancer(Immutable, kw_only=True):
         return any(pool.free_slots for pool in self.pools)
 
     def find_start_time(self, now: datetime) -> datetime | None:
-        """It lies between 1970 and now, because a damaged answer can have any uptime."""
+        """Return when the load balancer started; None if unknown.
+
+        The result lies between 1970 and now, because a damaged answer can have any uptime.
+        """
         if self.uptime_s is None:
             return None
         uptime_s = min(max(0, self.uptime_s), now.timestamp())
@@ -594,10 +619,14 @@ def reuse_unchanged_entries(before: tuple[PoolMember, ...], entries: Sequence[Po
 
 
 def get_pool_state_key(entries: Sequence[PoolMember]) -> object:
-    """The same object for entries that differ only in the server's name and address, and in numbers."""
+    """Return a key for the state of a server's entries.
+
+    Entries that differ only in the server's name and address, and in numbers, get the same object.
+    """
     return entries.state_key if isinstance(entries, ServerPoolEntries) else ServerPoolEntries(entries).state_key
 
 
 @lru_cache(maxsize=STATE_CACHE_SIZE)
 def _intern_state(_: tuple[object, ...]) -> object:
+    """Return one object for each distinct state, which is faster to compare than the state itself."""
     return object()

@@ -12,16 +12,16 @@ class Instruction(Immutable):
     """One thing that a person does. The console shows its lines, and never runs them."""
 
     text: str
-    """Empty for lines that only need the name of their node."""
+    """What to do, in words; empty for lines that only need the name of their node."""
     lines: tuple[str, ...] = ()
-    """For a shell. They contain no secret, and `clean` must leave each unchanged.
+    """The commands for a shell. They contain no secret, and `clean` must leave each unchanged.
 
     Avoid a backslash at the end of one: a copy from the screen may add spaces after it.
     """
     node: str = ""
-    """On whose host root enters them; empty: they are for the machine of the console."""
+    """The node on whose host root enters the lines; empty if they are for the machine of the console."""
     has_correction: bool = False
-    """A file of its `Corrections` has the same purpose."""
+    """Whether a file in `Corrections` has the same purpose, so that the console can do this itself."""
 
 
 class FileCopy(Immutable):
@@ -29,7 +29,7 @@ class FileCopy(Immutable):
 
     source: str
     path: str
-    """Also a folder. With a final `*`, all files whose paths begin like it."""
+    """The path of a file or a folder. With a final `*`, it means all files whose paths begin like it."""
 
 
 class FileEdit(Immutable, kw_only=True):
@@ -37,7 +37,7 @@ class FileEdit(Immutable, kw_only=True):
 
     description: str
     file_length: int
-    """In characters, right before this edit."""
+    """The length of the file in characters, right before this edit."""
     start: int
     end: int
     lines: tuple[str, ...]
@@ -52,7 +52,7 @@ class FileEdit(Immutable, kw_only=True):
         return cls(description=description, file_length=len(before), start=start, end=len(before) - kept, lines=lines)
 
     def apply(self, text: str) -> str:
-        """Raises ValueError if it was made for another text."""
+        """Return the text with this edit made. Raise ValueError if the edit was made for a text of another length."""
         if len(text) != self.file_length:
             raise ValueError("the text has another length")
         newline = "\r\n" if "\r\n" in text else "\n"
@@ -72,20 +72,23 @@ class NeededFile(Immutable, kw_only=True):
     """The node from which it is copied; empty if it has `lines`, or is a folder."""
     source_path: str = ""
     lines: tuple[str, ...] = ()
-    """They contain no secret."""
+    """The content of the file, if it is not a copy. It has no secret."""
     is_folder: bool = False
     owner: str = ""
-    """Empty: owner and mode stay those of the present file."""
+    """The owner of the file. If it is empty, owner and mode stay those of the present file."""
     mode: str = ""
     is_new: bool = False
-    """Nothing is at its path yet. The console sets this field and the next."""
+    """Whether nothing is at its path yet. The console sets this field and the next."""
     backup_number: int = 0
     edits: Uncompared[tuple[FileEdit, ...]] = ()
     """What changes in the present file, in this order. `lines` then only identify them, for the hash of a plan."""
 
     @classmethod
     def from_versions(cls, path: str, text: str, versions: Iterable[tuple[str, str]]) -> NeededFile:
-        """The edits of a file with this text, from the description of each and the text after it."""
+        """Return the file as a series of edits of its present text.
+
+        Each version is the description of an edit, and the text after it.
+        """
         edits = []
         for description, edited in versions:
             edits.append(FileEdit.from_texts(text, edited, description))
@@ -121,13 +124,13 @@ class Preparation(Immutable, kw_only=True):
     """The command after which its program uses the corrected files."""
     installed_version: str = ""
     corrections: Corrections | None = None
-    """None: only a person can prepare the host."""
+    """What the console can correct itself; None if only a person can prepare the host."""
     deviations: tuple[str, ...] = ()
     """Further differences that the corrections remove. The node can join without that."""
     kept_deviations: tuple[str, ...] = ()
-    """Those that stay, such as the paths of this host."""
+    """The differences that stay, such as the paths of this host."""
 
     @property
     def manual_instructions(self) -> tuple[Instruction, ...]:
-        """Those that are left for a person in any case."""
+        """The instructions that are left for a person, because the console has no correction for them."""
         return tuple(instruction for instruction in self.instructions if not instruction.has_correction)

@@ -9,11 +9,17 @@ from console.base.values.immutable import Immutable, Uncompared
 from console.cluster.snapshot.inspection import Verification
 
 CHANGING_PARTS_PATTERN = re.compile(r" \([^()]*\)|(?<![\w.])(?<![a-z]-)\d+(?!\w|\.\d)")
-"""Remarks in parentheses, and numbers that are no part of a name, an IP address or a version."""
+"""The parts of a fault's text that change while it lasts.
+
+These are remarks in parentheses, and numbers that are no part of a name, an IP address or a version.
+"""
 
 
 class RebootReport(Immutable, kw_only=True):
-    """The tests of one node. A result is None where the node has nothing to test."""
+    """The results of the tests whether one node would return from a reboot.
+
+    A result is None where the node has nothing to test.
+    """
 
     node: str
     tested_at: Uncompared[datetime]
@@ -27,17 +33,20 @@ class RebootReport(Immutable, kw_only=True):
     data_mount: Verification | None = None
     mounts: Verification | None = None
     updates: Verification | None = None
-    """It passes with a fix if a reboot or a restart is due, and fails if a member would not run on the next kernel."""
+    """The test of the installed updates.
+
+    It passes with a fix if a reboot or a restart is due, and fails if a member would not run on the next kernel.
+    """
 
     @property
     def results(self) -> dict[str, Verification]:
-        """By the name of the field."""
+        """The results that exist, by the name of their field."""
         values = ((name, getattr(self, name)) for name in self.__struct_fields__)
         return {name: value for name, value in values if isinstance(value, Verification)}
 
     @property
     def is_settled(self) -> bool:
-        """Nothing has failed or stayed without an answer."""
+        """Whether no test has failed or stayed without an answer."""
         is_open = any(result.is_passed is False or result.is_unanswered for result in self.results.values())
         return not (self.problem or is_open)
 
@@ -63,7 +72,10 @@ class AcceptedRisk(Immutable, kw_only=True):
 def find_accepted_risk(
     risks: Iterable[AcceptedRisk], code: str, subject: str, at: datetime, faults: Sequence[str] = ()
 ) -> AcceptedRisk | None:
-    """The risk that ends first, if each fault has one. Without faults, the code and the subject say all."""
+    """Return the accepted risk that covers a finding; None unless each of its faults is covered.
+
+    Of several, it is the one that ends first. Without `faults`, the code and the subject alone decide.
+    """
     valid = [risk for risk in risks if (risk.code, risk.subject) == (code, subject) and not risk.has_ended(at)]
     if faults:
         wanted = set(map(identify_fault, faults))
@@ -87,10 +99,10 @@ def advise_on_acceptance(
 
 
 def split_faults(detail: str) -> tuple[str, ...]:
-    """A test names all that it has found, with semicolons between."""
+    """Return the single faults in the text of a test, which has semicolons between them."""
     return tuple(detail.removesuffix(".").split("; "))
 
 
 def identify_fault(fault: str) -> str:
-    """Without what changes while a fault lasts, such as the time and the process ID in the error of a program."""
+    """Return the text of a fault without what changes while it lasts, such as a time or a process ID."""
     return CHANGING_PARTS_PATTERN.sub("", fault).strip()

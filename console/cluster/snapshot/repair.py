@@ -18,18 +18,18 @@ class Repair(Immutable, kw_only=True):
     action: str = ""
     target: str = ""
     runbook: str = ""
-    """In place of an action."""
+    """The runbook to run in place of an action."""
     parameters: tuple[tuple[str, str], ...] = ()
     grade: str = ""
-    """Of the accepted plan; empty after an instruction, and until the hosts have answered its checks."""
+    """The grade of the accepted plan; empty after an instruction, and until the hosts have answered its checks."""
     remark: str = ""
-    """Continues the words for the action: `, if its data is damaged`."""
+    """A text that continues the words for the action, such as `, if its data is damaged`."""
     outlook: str = ""
     """What follows the action."""
     attempts_since: datetime | None = None
-    """Earlier runs did not count as attempts. A console that starts later takes this time from the recording."""
+    """The time from which runs count as attempts. A console that starts later takes it from the recording."""
     is_remedy: bool = False
-    """It may end an outage, so its finding is shown first."""
+    """Whether this step may end an outage, so its finding is shown first."""
 
     @property
     def is_wait(self) -> bool:

@@ -25,7 +25,7 @@ class PeerView(Immutable, kw_only=True):
     uptime_s: Uncompared[float | None] = field(name="up_s", default=None)
     """For how long it has been seen as up; for the member itself, the age of its process."""
     is_authentication_failing: bool = False
-    """It answers heartbeats, but the two members do not accept each other's key or certificate."""
+    """Whether it answers heartbeats, but the two members do not accept each other's key or certificate."""
 
 
 class SyncPhase(StrEnum):
@@ -43,7 +43,7 @@ class SyncProgress(Immutable, kw_only=True):
     total_bytes: int
     failed_attempts: int = 0
     remaining_s: Uncompared[float | None] = None
-    """The console replaces it with its own estimate if `working_s` is reported."""
+    """The estimated time until its end. The console replaces it with its own estimate if `working_s` is reported."""
     phase: SyncPhase = SyncPhase.DATA
     working_s: Uncompared[float | None] = None
     """For how long the present attempt has run, without the time in which its source was unreachable."""
@@ -52,16 +52,16 @@ class SyncProgress(Immutable, kw_only=True):
     finished_documents: Uncompared[int] = 0
     """The documents of the collections whose indexes are built."""
     backlog_s: Uncompared[float | None] = None
-    """In the phase OPLOG: the seconds of writes that it still has to apply."""
+    """The seconds of writes that it still has to apply; only in the phase OPLOG."""
     is_source_unreachable: bool = False
     last_failure: str = ""
     """Why the latest failed attempt has failed."""
     has_fallen_off_oplog: bool = False
-    """That attempt needed writes that its source no longer had."""
+    """Whether that attempt needed writes that its source no longer had."""
     bytes_per_s: Uncompared[float | None] = None
-    """Set by the console, once it is measured."""
+    """The speed of the copy; set by the console, once it is measured."""
     still_s: Uncompared[float] = 0.0
-    """Set by the console: for how long it has seen no progress."""
+    """How long the console has seen no progress; set by the console."""
 
 
 class CopySize(Immutable, kw_only=True):
@@ -78,7 +78,11 @@ class CopySize(Immutable, kw_only=True):
 
     @property
     def certain_bytes(self) -> int:
-        """What a copy needs at least. Deletes that have freed whole pages have left about as much in the others."""
+        """The least that a copy needs.
+
+        `unused_bytes` is subtracted, because deletes that have freed whole pages have left about as much unused in the
+        other pages.
+        """
         return max(0, self.stored_bytes + self.index_bytes - self.unused_bytes)
 
 
@@ -99,11 +103,11 @@ class Connections(Immutable, kw_only=True):
 
 
 class Rollback(Immutable, kw_only=True):
-    """A member has discarded writes that the new Primary does not have."""
+    """A rollback, in which a member has discarded writes that the new Primary does not have."""
 
     at: datetime
     is_time_known: bool = field(name="time_known", default=True)
-    """False if `at` is only the earliest possible time."""
+    """Whether `at` is the real time; otherwise it is only the earliest possible one."""
     writes: int | None = None
     """The number of discarded operations, if known."""
     collections: tuple[str, ...] = ()
@@ -117,7 +121,7 @@ class OldData(Immutable, kw_only=True):
     member: str
     path: Uncompared[str]
     size_bytes: Uncompared[int | None] = None
-    """None if this user may not read it."""
+    """Its size; None if this user may not read it."""
 
 
 class MissingPrivilege(Immutable, kw_only=True):
@@ -129,7 +133,7 @@ class MissingPrivilege(Immutable, kw_only=True):
 
 
 MAX_HANDOVER_S = 5.0
-"""An orderly change of the Primary takes up to 2 s; after this time it is an outage."""
+"""The time after which a change of the Primary is an outage. An orderly one takes up to 2 s."""
 INSTABILITY_WINDOW_S = 600.0
 """How long restarts and elections count as recent; Kubernetes waits up to 5 minutes between two starts."""
 
@@ -141,7 +145,7 @@ _VOTING_STATES = (
     MemberState.ARBITER,
     MemberState.ROLLBACK,
 )
-"""MongoDB's manual, Replica Set Member States."""
+"""The states in which a member can vote, from "Replica Set Member States" in MongoDB's manual."""
 
 
 class Member(Immutable, kw_only=True):
@@ -160,11 +164,11 @@ class Member(Immutable, kw_only=True):
     arbiter: bool = False
     delay_s: int = 0
     newly_added: bool = False
-    """Added, but its vote does not count yet."""
+    """Whether it was added, but its vote does not count yet."""
     configured: bool = True
-    """It is in the configuration; False: only in the cluster file, or removed."""
+    """Whether it is in the configuration; False: only in the cluster file, or removed."""
     is_unlisted: bool = False
-    """It is in the configuration, and no node of the cluster file can be this member."""
+    """Whether it is in the configuration, and no node of the cluster file can be this member."""
     options: tuple[str, ...] = ()
     """Its other options in the configuration, in MongoDB's syntax, to add it again."""
     lag_s: float | None = None
@@ -180,9 +184,9 @@ class Member(Immutable, kw_only=True):
     believes_primary: str | None = None
     """The address of the Primary in this member's own view."""
     writable: bool = False
-    """It reports that it accepts writes."""
+    """Whether it reports that it accepts writes."""
     too_stale: bool = False
-    """Too far behind every oplog that it could copy from: it needs a full resync."""
+    """Whether it is too far behind every oplog that it could copy from, so that it needs a full resync."""
     oplog_window_s: Uncompared[float | None] = None
     oplog_full_s: Uncompared[float | None] = None
     """Seconds that its oplog covers once it is full, at the present rate."""
@@ -192,7 +196,7 @@ class Member(Immutable, kw_only=True):
     """The data that an initial sync has to copy."""
     copy_size: Uncompared[CopySize | None] = None
     catch_up_rate: Uncompared[float | None] = None
-    """Set by the console while it is behind: the seconds of writes that it gains each second; negative if it loses."""
+    """The seconds of writes that it gains each second, negative if it loses; set by the console while it is behind."""
     cache_bytes: int | None = None
     """The limit of its WiredTiger cache."""
     election_at: datetime | None = None
@@ -204,7 +208,7 @@ class Member(Immutable, kw_only=True):
     tags: tuple[tuple[str, str], ...] = ()
     """(name, value) from the configuration."""
     backup_lock: bool | None = None
-    """It is locked with db.fsyncLock() and applies no writes; None if not measured."""
+    """Whether it is locked with db.fsyncLock() and applies no writes; None if not measured."""
     index_builds: tuple[str, ...] | None = None
     """The collections on which it is building an index; None if not measured."""
     connections: Connections | None = None
@@ -214,7 +218,7 @@ class Member(Immutable, kw_only=True):
     """When the series of its version gets its last fixes, if known."""
     certificate_expires_at: datetime | None = None
     certificate_expired: bool = False
-    """By its own clock, or as the TLS handshake shows."""
+    """Whether its certificate has expired, by its own clock or as the TLS handshake shows."""
     disk_bytes: Uncompared[int | None] = None
     """The size of the file system of its data directory."""
     disk_used_bytes: Uncompared[int | None] = None
@@ -222,9 +226,9 @@ class Member(Immutable, kw_only=True):
     """The latest rollback since its process started."""
     missing_privileges: tuple[MissingPrivilege, ...] = ()
     had_backup_lock: bool = False
-    """It does not answer, and was locked when it last did."""
+    """Whether it does not answer, and was locked when it last did."""
     old_data: OldData | None = None
-    """None if none was found."""
+    """The data that a resync has moved aside; None if none was found."""
     clock_ahead_s: Uncompared[float | None] = None
     """By how much its clock is at least ahead of this machine's; negative if it is behind."""
     write_totals: Uncompared[Traffic | None] = None
@@ -239,22 +243,22 @@ class Member(Immutable, kw_only=True):
 
     @property
     def voting(self) -> bool:
-        """Its vote counts for the majority."""
+        """Whether its vote counts for the majority."""
         return self.votes > 0 and not self.newly_added
 
     @property
     def up(self) -> bool:
-        """It answers, and its state lets it vote; for whether it has a vote see `voting`."""
+        """Whether it answers, and its state lets it vote; for whether it has a vote see `voting`."""
         return self.health is Health.UP and self.state in _VOTING_STATES
 
     @property
     def may_vote(self) -> bool:
-        """It may be running: it votes, does not answer, or is down only as seen from here."""
+        """Whether it may be running: it can vote, its state is unknown, or it is down only as seen from here."""
         return self.up or self.health is Health.UNKNOWN or any(peer.health is Health.UP for _, peer in self.seen_by)
 
     @property
     def acknowledges(self) -> bool:
-        """Can acknowledge a majority write now. A delayed member does so only after its delay."""
+        """Whether it can acknowledge a majority write now. A delayed member does so only after its delay."""
         return (
             self.health is Health.UP
             and self.state in (MemberState.PRIMARY, MemberState.SECONDARY)
@@ -267,12 +271,12 @@ class Member(Immutable, kw_only=True):
 
     @property
     def data_bearing(self) -> bool:
-        """It holds a copy of the data."""
+        """Whether it holds a copy of the data."""
         return not self.arbiter
 
     @property
     def electable(self) -> bool:
-        """Can become Primary: it acknowledges writes, has a priority above 0, and is not hidden."""
+        """Whether it can become Primary: it acknowledges writes, has a priority above 0, and is not hidden."""
         return self.acknowledges and self.priority > 0 and not self.hidden
 
 
@@ -287,22 +291,22 @@ class SpareMember(Immutable, kw_only=True):
     set_name: str = ""
     """The replica set that it belongs to already; empty if none."""
     awaits_config: bool | None = None
-    """Started with --replSet and without a configuration: what a candidate must be."""
+    """Whether it was started with --replSet and has no configuration, as a new member must."""
     version: str = ""
     compatibility: str = ""
     """The feature compatibility version that it can run at, e.g. `6.0`."""
     clock_skew_s: Uncompared[float | None] = None
     process_id: str = ""
     empty: bool | None = None
-    """It has no stored replica set configuration."""
+    """Whether it has no stored replica set configuration."""
     databases: tuple[tuple[str, int], ...] | None = None
     """(name, bytes on disk) of the databases that an initial sync would delete; None: not checked."""
     databases_problem: str = ""
     """Why they were not checked."""
     former: bool | None = None
-    """It was a member of this replica set and still has its data; None: unknown."""
+    """Whether it was a member of this replica set and still has its data; None: unknown."""
     last_write_at: Uncompared[datetime | None] = None
-    """Of a former member: the time of the newest write that it has, like `Member.oplog_begins_at`; None: unknown."""
+    """The time of the newest write that a former member has, like `Member.oplog_begins_at`; None if unknown."""
     reached_by: tuple[tuple[str, bool], ...] = ()
     """(member's name, whether its host can open a connection to the candidate's address)."""
     connection_test_problems: tuple[tuple[str, str], ...] = ()
@@ -316,25 +320,25 @@ class WriteConcern(Immutable, kw_only=True):
     w: int | str
     """How many members must acknowledge it, `majority`, or the name of a custom mode."""
     explicit: bool
-    """Set by an administrator; otherwise MongoDB computes it from the configuration."""
+    """Whether an administrator has set it; otherwise MongoDB computes it from the configuration."""
     mode: tuple[tuple[str, int], ...] = ()
-    """For a custom mode, from getLastErrorModes: (tag, how many different values of it must acknowledge)."""
+    """The rule of a custom mode, from getLastErrorModes: (tag, how many different values of it must acknowledge)."""
 
 
 class WriteProbe(Immutable, kw_only=True):
     """The result of the latest write of this console's probe."""
 
     latency_ms: Uncompared[float | None] = None
-    """None unless it was acknowledged."""
+    """The time until the write was acknowledged; None if it was not."""
     error: str = ""
     failed_twice: bool = False
-    """The write before it failed too; false for a timeout while the writes of clients succeed."""
+    """Whether the write before it failed too; false for a timeout while the writes of clients succeed."""
     refusal_reason: str = field(name="refusal", default="")
     """Why this console may not write; that says nothing about clients."""
     age_s: Uncompared[float] = 0.0
     """Its age when the member was read."""
     has_timed_out: bool = False
-    """The error is only a missing answer, which a busy machine can cause."""
+    """Whether the error is only a missing answer, which a busy machine can cause."""
 
 
 class ReplicaSetFacts(Immutable, kw_only=True):
@@ -350,11 +354,14 @@ class ReplicaSetFacts(Immutable, kw_only=True):
     If the default write concern is a larger number, it is the wait for that many members.
     """
     is_commit_point_advancing: bool | None = None
-    """False if writes wait, and the majority commit point was not seen to move."""
+    """Whether writes get committed. It is False if they wait, and the majority commit point was not seen to move."""
     are_clients_waiting: bool = False
-    """Writes of clients were seen to wait for the commit point, whatever the default write concern is."""
+    """Whether writes of clients were seen to wait for the commit point, whatever the default write concern is."""
     is_config_uncommitted: bool = False
-    """No majority has the first write of this term and configuration, so only a forced reconfiguration is accepted."""
+    """Whether no majority has the first write of this term and configuration.
+
+    Only a forced reconfiguration is accepted then.
+    """
     storage_wait_s: float | None = None
     """How long writes have waited on the Primary while it has stored none; 0 if none waits."""
     journal_wait_s: float | None = None
@@ -367,14 +374,14 @@ class ReplicaSetFacts(Immutable, kw_only=True):
     last_acknowledged_at: Uncompared[datetime | None] = None
     """The time of the newest write that met the default write concern, by this machine's clock."""
     writable_since: Uncompared[datetime | None] = None
-    """The same for the first write of a Primary that has just been elected."""
+    """The time of the first write of a Primary that has just been elected, by the same clock."""
 
 
 class ReplicaSet(Immutable, kw_only=True):
     """The replica set, merged from the reports of its members."""
 
     is_known: bool = field(default=True, name="known")
-    """Its configuration and every member have been read once; until then votes and Primary are unknown."""
+    """Whether its configuration and every member have been read once; until then votes and Primary are unknown."""
     name: str = ""
     term: int | None = None
     config_version: int | None = None
@@ -390,22 +397,24 @@ class ReplicaSet(Immutable, kw_only=True):
     no_primary_s: Uncompared[float | None] = None
     """Seconds since the last Primary was lost; None if there is one, or if that was not seen."""
     is_handing_over: bool = False
-    """A Primary has stepped down in the last seconds, and no member was lost since; there may be a new one already."""
+    """Whether a Primary has stepped down in the last seconds, and no member was lost since; there may be a new one
+    already.
+    """
     write_totals: Uncompared[Traffic] = Traffic()
-    """The sum over all members and their processes."""
+    """The writes of all members and all their processes together."""
     has_operator_privileges: bool | None = field(default=None, name="can_operate")
-    """The configured operator's user may change the set; None if unknown, False if there is none."""
+    """Whether the configured operator's user may change the set; None if unknown, False if there is none."""
     can_reconfigure: bool = True
-    """False if that user may step down the Primary, but not change the configuration."""
+    """Whether that user may change the configuration; False if it may only step down the Primary."""
     has_access_control: bool | None = field(default=None, name="access_control")
-    """False if members accept commands without a login; None if unknown."""
+    """Whether the members require a login for commands; None if unknown."""
     write_concern: WriteConcern | None = None
     """The default write concern; None while unknown."""
     elections_last_minute: Uncompared[int] = 0
     """Elections in the last minute, as seen by this console."""
     facts: ReplicaSetFacts = ReplicaSetFacts()
     history: Uncompared[ReplicaSetHistory | None] = None
-    """None until it has been read."""
+    """What the members remember of elections and restarts; None until it has been read."""
 
     @property
     def title(self) -> str:
@@ -435,13 +444,13 @@ class ReplicaSet(Immutable, kw_only=True):
         return False if too_few or self.majority <= without_primary else None
 
     def _sees_no_primary(self, member: Member) -> bool:
-        """It reports no Primary, or one that answers and does not accept writes."""
+        """Whether this member reports no Primary, or one that answers and does not accept writes."""
         reported = next((m for m in self.members if m.address == member.believes_primary), None)
         return member.believes_primary is None or (reported is not None and reported.health is Health.UP)
 
     @property
     def is_majority_down(self) -> bool:
-        """Too few votes are left, even if all members that only do not answer are running."""
+        """Whether too few votes are left, even if all members that only do not answer are running."""
         return bool(self.votes) and sum(m.voting and m.may_vote for m in self.members) < self.majority
 
     @property

@@ -12,7 +12,10 @@ from console.cluster.snapshot.past import FailurePeriod
 CONNECTION_WARNING_RATIO = 0.8
 """The share of a connection limit from which there is a warning."""
 CERT_WARNING_PERIOD = timedelta(days=14)
-"""The automatic renewal of a certificate usually begins 30 days before its end, so it has failed by then."""
+"""How long before the end of a certificate there is a warning.
+
+An automatic renewal usually begins 30 days before the end, so it has failed by then.
+"""
 
 
 class SuccessState(StrEnum):
@@ -29,11 +32,11 @@ class Availability(Immutable, kw_only=True):
 
     result: SuccessState = SuccessState.NOT_MEASURED
     is_waiting: bool = False
-    """The result is partly or no because operations wait; any errors among them are too few for a fault."""
+    """Whether the result is "partly" or "no" because operations wait; any errors among them are too few for a fault."""
     is_recovering: bool = False
-    """The result is not measured because failures have only just ended."""
+    """Whether the result is "not measured" because failures have only just ended."""
     is_only_probed: bool = False
-    """The result is yes for the probes, but nothing counts the answers that clients get."""
+    """Whether the result is "yes" for the probes, while nothing counts the answers that clients get."""
     traffic: Uncompared[Traffic] = Traffic()
     """What clients got in the last seconds."""
     totals: Uncompared[Traffic] = Traffic()
@@ -45,11 +48,11 @@ class Availability(Immutable, kw_only=True):
     age_s: Uncompared[float | None] = None
     """Seconds since the evidence was read."""
     needs_more_readings: Uncompared[bool] = field(default=False, name="pending")
-    """Another reading may change the result, so commands that run once take one."""
+    """Whether another reading may change the result. Commands that run once then take one."""
 
     @property
     def is_failing(self) -> bool:
-        """Some or all operations fail."""
+        """Whether some or all operations fail."""
         return self.result in (SuccessState.PARTLY, SuccessState.NO)
 
     @property
@@ -66,12 +69,15 @@ class Availability(Immutable, kw_only=True):
 
 
 class ServiceAvailability(Immutable, kw_only=True):
-    """Both answers. The verdict, runs and runbooks read them, and do not decide again."""
+    """Whether requests succeed, and whether writes do.
+
+    The verdict, runs and runbooks read these answers, and do not decide again.
+    """
 
     requests: Availability = Availability()
     writes: Availability = Availability()
     request_failures: Uncompared[tuple[FailurePeriod, ...]] = ()
-    """Those that have just begun or ended."""
+    """The periods of failed requests that have just begun or ended."""
 
     @property
     def is_failing(self) -> bool:
@@ -79,7 +85,7 @@ class ServiceAvailability(Immutable, kw_only=True):
 
     @property
     def needs_more_readings(self) -> bool:
-        """Another reading may change an answer."""
+        """Whether another reading may change an answer."""
         return self.requests.needs_more_readings or self.writes.needs_more_readings
 
     @property
@@ -92,10 +98,10 @@ class ConsoleState(Immutable, kw_only=True):
     """What has just kept this console from observing the cluster."""
 
     is_cpu_starved: bool = field(name="starved", default=False)
-    """It gets too little CPU time to keep its deadlines."""
+    """Whether it gets too little CPU time to keep its deadlines."""
     suspended_s: float = 0.0
     """For how long it did not run."""
     nodes_silent_before: tuple[str, ...] = ()
-    """While it is starved: the load balancers and members whose silence has another cause."""
+    """The load balancers and members whose silence has another cause than the lack of CPU time; set while starved."""
     failures: tuple[str, ...] = ()
     """Its background tasks that have raised an exception: `reading lb1: KeyError: 'web'`."""

@@ -33,7 +33,7 @@ def list_service_peers(nodes: tuple[Node, ...], name: str) -> list[Node]:
 
 
 def list_service_nodes(nodes: tuple[Node, ...], name: str) -> list[str]:
-    """This name, and those of its peers."""
+    """Return this name, and the names of the nodes that stop with it."""
     return [name, *(peer.name for peer in list_service_peers(nodes, name))]
 
 
@@ -50,12 +50,12 @@ def is_shut_down(nodes: tuple[Node, ...], node: Node) -> bool:
 
 
 def is_service_stopped(nodes: tuple[Node, ...], node: Node) -> bool:
-    """Also true for a unit that cannot be read because its virtual machine is off."""
+    """Whether the service of a node is stopped, or cannot be read because its virtual machine is off."""
     return node.service_state is ServiceState.STOPPED or is_shut_down(nodes, node)
 
 
 def _list_pairs(nodes: tuple[Node, ...], name: str) -> list[tuple[Node, Node]]:
-    """This node with each other one of its machine."""
+    """Return the pairs of this node with each other node of its machine."""
     machine = find_shared_machine(nodes, name)
     hosted = machine.nodes if machine else ()
     return [(node, other) for node in hosted if node.name == name for other in hosted if other is not node]

@@ -11,17 +11,17 @@ from console.cluster.snapshot.outcomes import AnswerCounters, Fault, Traffic
 from console.cluster.snapshot.service import SuccessState
 
 MIN_PEAK_WINDOW_S = 60.0
-"""A peak that was seen over less time than this is not reliable."""
+"""The shortest time of observation after which a peak load is reliable."""
 
 
 class Slowdown(Immutable, kw_only=True):
-    """Most answers of a backend, or for a probe, take far longer than they did before."""
+    """A state in which most answers of a backend, or for a probe, take far longer than they did before."""
 
     response_ms: Uncompared[float] = 0.0
     """The mean time of the slow answers."""
     usual_ms: Uncompared[float] = 0.0
     is_harmful: bool = False
-    """They take so long that clients begin to give up."""
+    """Whether the answers take so long that clients begin to give up."""
     wait_ages_s: Uncompared[tuple[float, float] | None] = None
     """How long before the reading clients began to wait for seconds, and when the last of them got its answer."""
 
@@ -31,12 +31,15 @@ class Route(Immutable, kw_only=True):
 
     name: str
     closed: bool = False
-    """It does not listen for clients."""
+    """Whether it does not listen for clients."""
     has_response_counters: bool = True
-    """False if errors can be missed: only connections are counted, or the access log of a server is not."""
+    """Whether every error is counted.
+
+    It is False if only connections are counted, or if the access log of a server is not counted.
+    """
     sessions: Uncompared[int | None] = None
     highest_sessions: Uncompared[int | None] = None
-    """Of a backend: the most that it has had at once since the load balancer started; None if that is not counted."""
+    """The most sessions that a backend has had at once since the load balancer started; None if not counted."""
     limit: Uncompared[int | None] = None
     """Its current limit of sessions."""
     reached_rate_limit: Uncompared[int | None] = None
@@ -53,11 +56,11 @@ class Route(Immutable, kw_only=True):
     fault: Fault | None = None
     saturated: bool = False
     probe_traffic: Uncompared[Traffic | None] = None
-    """Of a backend: the part of `traffic` that the consoles' probes have caused. The rates are without it."""
+    """The part of a backend's `traffic` that the consoles' probes have caused. The rates are without it."""
     slowdown: Slowdown | None = None
-    """Of a backend; set by the console. It is no `fault`, because every request is answered."""
+    """The slowdown of a backend; set by the console. It is no `fault`, because every request is answered."""
     may_be_slow: bool = False
-    """Of a backend: requests take seconds, and this console is too new to tell a slowdown from a few exports."""
+    """Whether a backend's requests take seconds, and this console is too new to tell a slowdown from a few exports."""
 
     @property
     def is_slow(self) -> bool:
@@ -65,7 +68,7 @@ class Route(Immutable, kw_only=True):
 
     @property
     def is_blocking_clients(self) -> bool:
-        """New clients are refused, or have to wait."""
+        """Whether new clients are refused, or have to wait."""
         return self.closed or self.saturated
 
 
@@ -73,11 +76,11 @@ class BalancerFacts(Immutable, kw_only=True):
     """What a plugin reports about a load balancer as a whole; a new field reaches the snapshot by itself."""
 
     frontends: tuple[Route, ...] = ()
-    """Those that lead to the backends of this cluster."""
+    """The frontends that lead to the backends of this cluster."""
     backends: tuple[Route, ...] = ()
-    """If a plugin reports none, they are the sums of their servers."""
+    """The counters of each backend. If a plugin reports none, they are the sums of the servers."""
     needs_more_readings: bool = field(name="pending", default=False)
-    """Set by the console: the next reads may show a fault of a frontend, backend or server."""
+    """Whether the next reads may show a fault of a frontend, backend or server; set by the console."""
     worker_id: Uncompared[int | None] = None
     """A number that each reload changes; only needed if the process ID stays."""
     config_problem: str = ""
@@ -87,9 +90,12 @@ class BalancerFacts(Immutable, kw_only=True):
     reload_limit: str = ""
     """The setting, with its time, that ends the connections from before a reload; empty: none is known."""
     reloads_for_changes: bool = False
-    """Each change of a server's state, weight or presence is a reload."""
+    """Whether each change of a server's state, weight or presence is a reload."""
     is_counted_in_logs: bool = False
-    """Its counters are from the servers' access logs. These lack its own errors, and the probes of all consoles."""
+    """Whether its counters are from the servers' access logs.
+
+    These lack its own errors, and the probes of all consoles.
+    """
     log_problem: Uncompared[str] = ""
     """Why the access log of a server in service is not counted; empty if all are, or if none is needed."""
 
@@ -143,34 +149,40 @@ class Probe(Immutable, kw_only=True):
     sent_requests: Uncompared[int] = field(name="sent", default=0)
     """Requests since this console started, without those whose failure it may have caused itself."""
     has_local_timeout: bool = False
-    """The result is not measured because this console did not run on time."""
+    """Whether the result is "not measured" because this console did not run on time."""
     totals: Uncompared[Traffic] = Traffic()
-    """Those of them that were answered or given up, which the load balancers have counted too."""
+    """The sent requests that were answered or given up, which the load balancers have counted too."""
     outcomes: Uncompared[Traffic] = Traffic()
     """Successes and failures as a client sees them, since the address first answered."""
     age_s: Uncompared[float | None] = None
     slowdown: Slowdown | None = None
     page: Uncompared[ErrorPage | None] = None
-    """Of its latest failure."""
+    """The answer of its latest failure."""
     setup_fix: str = ""
     """The setting without which it has never been able to verify the site's certificate; empty: it lacks none."""
 
     @property
     def has_wrong_answer(self) -> bool:
-        """A running program has taken the connection, and failed its TLS or its request."""
+        """Whether a running program has taken the connection, and failed its TLS or its request."""
         if self.failure is ProbeFailure.UNREACHED:
             return classify(self.reason).code is ReasonCode.TLS
         return self.failure is not None
 
     @property
     def has_definite_failure(self) -> bool:
-        """Something has rejected it, or answered wrongly. A busy console can cause a timeout, but not this."""
+        """Whether something has rejected the probe, or answered wrongly.
+
+        A busy console can cause a timeout, but not this.
+        """
         is_refused = classify(self.reason).code is ReasonCode.CONNECTION_REFUSED
         return self.has_wrong_answer or (self.failure is ProbeFailure.UNREACHED and is_refused)
 
     @property
     def is_answered_as_usual(self) -> bool:
-        """It succeeds, or it is refused as it always was: the address works, whatever clients get there."""
+        """Whether the probe succeeds, or is refused as it always was.
+
+        The address then works, whatever clients get there.
+        """
         return self.result is SuccessState.YES or (self.failure is None and self.traffic.succeeded > 0)
 
 
@@ -179,9 +191,9 @@ class ServerLoad(Immutable, kw_only=True):
 
     server: str
     peak_requests_per_s: float | None = None
-    """None if no rate was seen."""
+    """The highest rate of requests; None if no rate was seen."""
     peak_sessions: int | None = None
-    """None if it was never known."""
+    """The most sessions at once; None if their number was never known."""
 
 
 class BackendLoad(Immutable, kw_only=True):
@@ -190,7 +202,7 @@ class BackendLoad(Immutable, kw_only=True):
     balancer: str
     backend: str
     peak_sessions: int
-    """With those that wait in a queue."""
+    """The most sessions at once, including those that wait in a queue."""
 
 
 class DiskGrowth(Immutable, kw_only=True):
@@ -208,16 +220,16 @@ class Load(Immutable, kw_only=True):
     window_s: float = 0.0
     """Seconds of observation; a peak over a few seconds is not reliable."""
     requests_per_s: float | None = None
-    """Now; None until there are two reads."""
+    """The present rate of requests; None until there are two reads."""
     errors_per_s: float | None = None
     peak_requests_per_s: float | None = None
     peak_sessions: int | None = None
     """The highest number at once, read every few seconds; None if it was never known."""
     servers: tuple[ServerLoad, ...] = ()
     backends: tuple[BackendLoad, ...] = ()
-    """Known from the first reading on, for the backends whose sessions are counted."""
+    """The load of each backend whose sessions are counted; known from the first reading on."""
     disk_growth_rates: tuple[DiskGrowth, ...] = field(default=(), name="disks")
-    """Only for advice, from a recording."""
+    """How fast the data disks fill. The rates come from a recording, and are only used for advice."""
 
     @property
     def max_server_requests_per_s(self) -> float | None:
