@@ -8,7 +8,7 @@ from pathlib import Path
 from console.base.secrets import hide_secrets
 
 ERROR_LOG_FILE = "errors.log"
-"""In the state directory."""
+"""The name of the file in the state directory."""
 MAX_ERROR_LOG_BYTES = 1_000_000
 LOG = logging.getLogger("console")
 
@@ -28,7 +28,7 @@ class _ErrorLogHandler(RotatingFileHandler):
         return hide_secrets(super().format(record))
 
     def handleError(self, record: logging.LogRecord) -> None:
-        """The default prints a traceback, for example if the disk is full."""
+        """Ignore a failure to write, for example on a full disk. The default would print a traceback."""
 
 
 def start_error_log(state_dir: Path) -> None:

@@ -31,7 +31,7 @@ class Secret:
         _SECRET_VALUES.update((value, repr(value)[1:-1]))
 
     def reveal(self) -> str:
-        """The value itself, only to be sent."""
+        """Return the value itself. Call this only to send the secret."""
         return self._value
 
     def __repr__(self) -> str:
@@ -39,7 +39,7 @@ class Secret:
 
 
 def list_secret_values() -> tuple[str, ...]:
-    """Every secret of this process, to search for them."""
+    """Return every secret of this process, so that a text can be searched for them."""
     return tuple(_SECRET_VALUES)
 
 
@@ -61,12 +61,15 @@ def describe_plugin_failure(error: Exception, timeout_s: float) -> str:
 
 
 def get_typed_secrets(cluster_path: Path) -> dict[str, Secret]:
-    """The answers to `{ ask = … }`, by question. Each cluster file has its own, so none reaches another cluster."""
+    """Return the secrets that the operator has typed for `{ ask = … }`, by question.
+
+    Each cluster file has its own, so that no secret reaches another cluster.
+    """
     return _TYPED_SECRETS_BY_FILE.setdefault(cluster_path.absolute(), {})
 
 
 def find_secret_references(value: object, path: str) -> Iterator[tuple[str, dict[str, object]]]:
-    """Every reference in these tables, with its path."""
+    """Yield the path and the table of each reference to a secret, such as `{ env = … }`, in nested tables and lists."""
     match value:
         case dict() if len(value) == 1 and next(iter(value)) in SECRET_SOURCES:
             yield path, value

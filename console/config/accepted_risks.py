@@ -17,12 +17,15 @@ class AcceptedRiskTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True
     subject: str
     reason: str
     until: Any
-    """Its last day, with or without quotes; a date after `check_accepted_risks`."""
+    """The last day on which it is accepted, written with or without quotes. `check_accepted_risks` makes it a date."""
     fault: str = ""
 
 
 def check_accepted_risks(tables: Sequence[AcceptedRiskTable]) -> None:
-    """Raises InvalidValueError. A wrong subject is a finding instead, because only the cluster knows all names."""
+    """Validate the tables, and convert each `until` to a date. Raises InvalidValueError.
+
+    A wrong subject is a finding instead, because only the cluster knows all names.
+    """
     for index, table in enumerate(tables):
         path = f"$.accepted_risks[{index}]"
         if problem := find_code_problem(table.code):

@@ -25,6 +25,7 @@ def find_address_errors(table: ClusterTable) -> Iterator[str]:
 
 
 def _check_address(address: str) -> str:
+    """Return what is wrong with the `address` of a node, or an empty text if it is a bare host name or IP address."""
     if is_ip(address):
         return ""
     if not address.strip() or re.search(r"\s", address.strip()):

@@ -15,7 +15,10 @@ HOST_IN_SETTING_PATTERN = re.compile(r"((?:\w+://)?(?:[^/]*[@,])?)(\[[^\]]+\]|[^
 
 
 def add_balancer(text: str, file: ClusterFile, name: str, *, like: str) -> str:
-    """Both have a node already. The new one gets a `[[balancers]]` table, the virtual addresses, and probes."""
+    """Return the text with the load balancer `name`, set up like the load balancer `like`.
+
+    Both must have a node already. The new one gets a `[[balancers]]` table, the virtual addresses, and probes.
+    """
     values = parse_text(text)
     nodes = {table["name"]: table for table in values["nodes"]}
     model = next((table for table in file.table.balancers if table["name"] == like), None)
@@ -34,7 +37,10 @@ def add_balancer(text: str, file: ClusterFile, name: str, *, like: str) -> str:
 
 
 def _move_to_host(table: Mapping[str, Any], file: ClusterFile, old: str, new: str) -> dict[str, Any]:
-    """Only SSH knows the names of nodes, so any other URL gets the address."""
+    """Return a copy of a table whose settings name the host of the node `new` instead of that of `old`.
+
+    Only SSH knows the names of nodes, so any other URL gets the address.
+    """
     old_hosts = (old, _get_address(file, old), _get_shell_host(file, old))
     moved = dict(table)
     for key in HOST_KEYS:

@@ -12,11 +12,14 @@ NAME_LINE_PATTERN = re.compile(r"\s*name\s*=")
 TABLE_START_PATTERN = re.compile(r"(?<=[\r\n])(?=[ \t]*\[(?![ \t]*(?:nodes|balancers|probes)\.))")
 
 Table = tuple[str, ...]
-"""Its lines, without those that are empty or only a comment: no edit changes a comment line."""
+"""The lines of one table, without those that are empty or only a comment: no edit changes a comment line."""
 
 
 def list_changed_lines(old_text: str, new_text: str) -> Iterator[str]:
-    """Each begins with - or +. If several tables change, a line that begins with a space says which one follows."""
+    """Yield the removed lines after a `-`, and the added lines after a `+`.
+
+    If several tables change, a line that begins with a space says which one follows.
+    """
     pairs = list(_pair_changed_tables(_split_tables(old_text), _split_tables(new_text)))
     for old, new in pairs:
         if old and new and len(pairs) > 1:
@@ -33,7 +36,7 @@ def _split_tables(text: str) -> list[Table]:
 
 
 def _pair_changed_tables(old_tables: list[Table], new_tables: list[Table]) -> Iterator[tuple[Table, Table]]:
-    """A table that is added or removed is paired with an empty one."""
+    """Yield the old and the new form of each changed table. An added or removed one is paired with an empty table."""
     old_counts = Counter(filter(None, old_tables))
     new_counts = Counter(filter(None, new_tables))
     unpaired = list((new_counts - old_counts).elements())
@@ -46,5 +49,5 @@ def _pair_changed_tables(old_tables: list[Table], new_tables: list[Table]) -> It
 
 
 def _get_heading(table: Table) -> str:
-    """`[[nodes]] name = "db1"`."""
+    """Return the header and the name of a table as one line: `[[nodes]] name = "db1"`."""
     return " ".join(line.strip() for line in (table[0], *filter(NAME_LINE_PATTERN.match, table[1:])))

@@ -24,10 +24,10 @@ from console.config.tables import NodeTable, RecordingTable, RolesTable
 from console.ports.plugins import PluginLoader
 
 MAX_FILE_BYTES = 4 * 2**20
-"""Enough for 5,000 nodes with 800 bytes each."""
+"""The largest cluster file: enough for 5,000 nodes with 800 bytes each."""
 
 MAX_NAME_LENGTH = 253
-"""As for a host name."""
+"""The longest name of a cluster, node or load balancer: the same limit as for a host name."""
 
 
 class ClusterFileError(OperatorError):
@@ -41,7 +41,7 @@ class WatchTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     balancers_s: float = 1.0
     hosts_s: float = 10.0
     services_s: float = 30.0
-    """Services and sizes of nodes; read every second while an action changes the node."""
+    """The interval for services and sizes of nodes. They are read every second while an action changes the node."""
     lease_s: float = 1.0
     probes_s: Annotated[float, msgspec.Meta(ge=1)] = 2.0
     stale_after_s: float = 10.0
@@ -51,13 +51,16 @@ class SafetyTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The `[safety]` table: protection against conflicting changes."""
 
     lease: bool = True
-    """False: no lease is kept in the replica set, and consoles on other machines are not excluded."""
+    """Whether a lease is kept in the replica set. Without it, consoles on other machines are not excluded."""
     lease_ttl_s: Annotated[float, msgspec.Meta(ge=2, le=600)] = 60.0
     """How long the lease stays after a console has died; it is renewed after a quarter of that time."""
     block_s: Annotated[float, msgspec.Meta(ge=0, le=86400)] = 300.0
     """How long after a step-down or a reconfiguration another one needs a confirmation."""
     persist: bool = True
-    """False: a tool owns the configuration of the load balancers, so no plan writes it, or asks because of that."""
+    """Whether plans write the configuration of the load balancers.
+
+    False means that a tool owns it, so no plan writes it, or asks for a confirmation because it is not written.
+    """
     after_edit: tuple[str, ...] = ()
     """A command that runs on a host after a file was edited there; the reason of the change is its last argument."""
 
@@ -133,7 +136,10 @@ class ClusterFile:
         return file
 
     def has_changed(self) -> bool:
-        """Whether the file now has another text than when it was read; a file that is missing for a moment has not."""
+        """Whether the text of the file has changed since it was read.
+
+        A file that is missing for a moment is unchanged.
+        """
         try:
             return self._is_stored and decode_text(read_limited(self.path, MAX_FILE_BYTES)) != self.text
         except OSError:
@@ -165,7 +171,7 @@ class ClusterFile:
         return file
 
     def has_shell(self, node: NodeTable) -> bool:
-        """There is a `[shell]` table, and the node is not excluded with `ssh = \"\"`."""
+        """Whether there is a `[shell]` table, and the node is not excluded with `ssh = \"\"`."""
         return self.table.shell is not None and node.ssh != ""
 
     @cached_property
@@ -218,7 +224,7 @@ class ClusterFile:
 
     @cached_property
     def questions_by_key(self) -> dict[str, str]:
-        """Those of the secrets `{ ask = … }`, by their path in the file."""
+        """The question of each secret `{ ask = … }`, by its path in the file."""
         if not re.search(r"\bask\b", self.text):  # the search through a large file would delay the start
             return {}
         references = find_secret_references(msgspec.to_builtins(self.table), "$")
@@ -226,7 +232,7 @@ class ClusterFile:
 
     @property
     def unanswered_questions(self) -> list[str]:
-        """Those that were not answered yet, each once."""
+        """The questions for secrets that the operator has not answered yet, each once."""
         questions = dict.fromkeys(self.questions_by_key.values())
         return [question for question in questions if question not in self.typed_secrets]
 
@@ -242,7 +248,7 @@ def get_journal_copy_name(copy: Mapping[str, Any]) -> str:
 
 
 def get_probe_name(probe: Mapping[str, Any]) -> str:
-    """Its name, or else its URL without the parts that may be secret."""
+    """Return the name of a probe, or else its URL without the parts that may be secret."""
     return str(probe.get("name") or re.sub(r"(?<=//)[^/]*@|[?#].*", "", str(probe.get("url", ""))))
 
 
@@ -269,6 +275,7 @@ def _check_length(key_path: str, name: str) -> None:
 
 
 def _require_unique(key_path: str, names: list[str], required_key: str = "name") -> None:
+    """Raise InvalidValueError if a name is missing or repeated. `required_key` is the key that a missing one needs."""
     first_index: dict[str, int] = {}
     for index, name in enumerate(names):
         if not name:

@@ -23,7 +23,7 @@ class NewNode(Immutable, kw_only=True):
 
     name: str
     address: str
-    """With a port if the operator gave one."""
+    """Its host, with a port if the operator gave one."""
     domain: str
     toml_text: str = field(name="lines")
     """Its `[[nodes]]` table once it has joined the cluster."""
@@ -33,7 +33,7 @@ class NewNode(Immutable, kw_only=True):
 
     @property
     def toml_text_as_spare(self) -> str:
-        """Its table until then."""
+        """Its `[[nodes]]` table until it has joined the cluster."""
         return f"{self.toml_text}spare = true\n"
 
     @property
@@ -61,7 +61,7 @@ def save_node(node: NewNode, *, spare: bool = False) -> None:
 
 
 def read_editable_text(path: Path) -> str:
-    """The text with its own line ends. Raises OSError or ValueError."""
+    """Return the text of a file with its line ends unchanged. Raises OSError or ValueError."""
     if not path.is_file():  # a pipe cannot be read again
         raise ValueError("it is no regular file")
     content = read_limited(path, MAX_FILE_BYTES)
@@ -78,7 +78,10 @@ def replace_text(file: Path, old_text: str, new_text: str) -> None:
 
 
 def encode_for_file(path: Path, text: str) -> bytes:
-    """The bytes, with a byte order mark if the file has one. Raises OSError, and ValueError if they are too many."""
+    """Encode a new text for a file, with a byte order mark if the file has one.
+
+    Raises OSError, and ValueError if the file would be too large.
+    """
     has_mark = read_limited(path, MAX_FILE_BYTES).startswith(BOM_UTF8)
     content = text.encode("utf-8-sig" if has_mark else "utf-8")
     if len(content) > MAX_FILE_BYTES:
@@ -88,7 +91,7 @@ def encode_for_file(path: Path, text: str) -> bytes:
 
 @contextmanager
 def _lock_file(file: Path, failure: str) -> Iterator[Path]:
-    """Let the block change the file, whose real path it gets. Its errors become a ClusterFileError."""
+    """Lock the folder of a file, and yield the file's real path. Errors of the block become a ClusterFileError."""
     path = file.resolve()
     try:
         if problem := find_unwritable_reason(path):

@@ -14,11 +14,14 @@ from console.ports.protocols import Shell, ShellError
 from console.ports.protocols.written import CONFIG_LIMIT_BYTES, Unread
 
 GLOB_SCRIPT = 'IFS=; for file in $1; do if [ -f "$file" ]; then printf "%s\\n" "$file"; fi; done'
-"""Unquoted, `$1` is only matched against file names: nothing in it is run, and it is not split at spaces."""
+"""Prints the files that match the pattern `$1`.
+
+Although it is unquoted, `$1` is only matched against file names: nothing in it is run, and it is not split at spaces.
+"""
 READ_CHUNK_SCRIPT = 'exec <"$1" || exit; mask_keys | tail -c "+$2" | head -c "$3" | base64'
 """Prints some bytes of a file, from a position that counts from 1. Private keys stay on the host."""
 CHUNK_BYTES = 180_000
-"""Shells return at most 256 KiB, and base64 needs a third more."""
+"""How much of a file one command reads. Shells return at most 256 KiB, and base64 needs a third more."""
 COPY_FILE_HINT = "copy it to this machine, and give the path of the copy"
 TOO_LARGE_MESSAGE = f"larger than {CONFIG_LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
 FIX_BY_ERROR = {

@@ -57,13 +57,16 @@ class Machine(Immutable):
     """Its entry in a load balancer: name and address, and the port and settings of its health check."""
     other_ports: tuple[int, ...] = ()
     is_identified_by_address_only: bool = False
-    """It has several ports and no other node has its address, so it is written without a port."""
+    """Whether it is written without a port, because it has several and no other node has its address."""
 
 
 def _group_servers(
     servers: Iterable[WrittenServer], has_own_check: Callable[[WrittenServer], bool]
 ) -> Iterator[Machine]:
-    """One node for each address; two ports in the same backend are two instances, which are told apart by name."""
+    """Group the servers of the load balancers into nodes, one for each address.
+
+    Two ports of an address in the same backend are two instances, which are told apart by name.
+    """
     for on_host in _group_by(servers, lambda server: normalize_host(server.address)):
         if not _share_backend(on_host):
             yield _merge(on_host, has_own_check, all_ports=len(on_host) > 1)
@@ -87,6 +90,7 @@ def _share_backend(servers: Sequence[WrittenServer]) -> bool:
 def _merge(
     servers: Sequence[WrittenServer], has_own_check: Callable[[WrittenServer], bool], *, all_ports: bool
 ) -> Machine:
+    """Make one node of several servers, with the health check that says most."""
     # Of the ports 80 with an HTTP check and 443 with a TCP check, 80 says more about the health of the server.
     checked = min(
         list(filter(has_own_check, servers)) or servers,
@@ -118,14 +122,14 @@ class InitTemplate:
     name: str
     environment: str
     balancers: Sequence[tuple[str, str, WrittenBalancer]]
-    """Name, plugin and configuration."""
+    """The name, the plugin and the configuration of each load balancer."""
     replica_set: tuple[str, WrittenSet] | None
-    """Its plugin, and the members found at its address."""
+    """The plugin of the replica set, and the members found at its address."""
     balancer_hosts: Mapping[str, BalancerHost] = field(default_factory=dict)
-    """By load balancer name."""
+    """The hosts of the load balancers that were not read on this machine, by the name of the load balancer."""
     shell_plugin: str = ""
     health_path: str = ""
-    """Empty: the path of a load balancer's check, or only a TCP connection."""
+    """The path for all health checks. If it is empty, they use the path of a load balancer's check, or only connect."""
     plugin_by_health_path: Mapping[str, str] = field(default_factory=dict)
     """Plugins with a setting `token`, by the end of the path that they check."""
     reference_by_secret: Mapping[str, SecretReference] = field(default_factory=dict)
@@ -135,29 +139,35 @@ class InitTemplate:
     has_write_probe: bool = False
     shell_settings: Mapping[str, TomlValue] = field(default_factory=dict)
     inventories: Mapping[str, Inventory] = field(default_factory=dict)
-    """By node; empty without discovery."""
+    """What was found on the host of each node; empty without discovery."""
     virtual_address_probe_results: Sequence[tuple[Mapping[str, str], str]] = ()
-    """The table for each virtual address, and why its test has failed."""
+    """The `[[probes]]` table for each virtual address, and why its test has failed (empty if it has passed)."""
     static_probe_urls: Sequence[str] = ()
-    """Those that get a file. They are active, because they still test the load balancers and their certificates."""
+    """The probes that only get a static file.
+
+    They are active, because they still test the load balancers and their certificates.
+    """
     logins: Mapping[str, Login] = field(default_factory=dict)
-    """`monitor` and `operator`."""
+    """The users of the replica set, under the keys `monitor` and `operator`."""
     health_token: SecretReference | Secret | None = None
     failure_domains: Mapping[str, str] = field(default_factory=dict)
     chosen_backends: Sequence[str] = ()
-    """Those that the operator has given."""
+    """The backends that the operator has given."""
     authorities: str = ""
     """The certificates in PEM format that may have signed those of the servers."""
     ca_file: str = ""
-    """Where they will be stored."""
+    """The path at which `authorities` will be stored."""
     tls_settings: Mapping[tuple[str, int], Mapping[str, TomlValue]] = field(default_factory=dict)
-    """For the health check at each address and port whose certificate was tested."""
+    """The TLS settings for the health check at each address and port whose certificate was tested."""
     pin_reasons: Mapping[str, str] = field(default_factory=dict)
-    """By fingerprint: a server with that certificate, and why no CA confirms it."""
+    """Why each certificate is pinned, by fingerprint: a server that has it, and why no CA confirms it."""
     left_out_backends: Mapping[str, str] = field(default_factory=dict)
-    """The reason for each."""
+    """Why each of these backends was left out, by its name."""
     is_balancer_managed: bool = True
-    """False: the only one of `balancers` stands for a load balancer that cannot be entered."""
+    """Whether the console manages the load balancers.
+
+    If not, `balancers` has one entry, which stands for a load balancer that the console cannot log in to.
+    """
     instructions: str = ""
     """What the operator must do on the hosts, in several lines."""
 
@@ -173,7 +183,7 @@ class InitTemplate:
 
     @cached_property
     def node_settings(self) -> Mapping[str, Mapping[str, Any]]:
-        """By node: its port, its name for SSH, and what was found on its host."""
+        """The settings of each node: its port, its name for SSH, and what was found on its host."""
         settings: dict[str, dict[str, Any]] = {node.name: {} for node in self.nodes}
         for name, host in self.balancer_hosts.items():
             if host.ssh_destination != name:
@@ -213,7 +223,7 @@ class InitTemplate:
 
     @property
     def is_health_token_missing(self) -> bool:
-        """An application with its own health plugin was found, but no token for it."""
+        """Whether an application with its own health plugin was found, but no token for it."""
         applications = {found.health_plugin for found in self.inventories.values()} - {""}
         return bool(applications) and str(self.shared_health_check["plugin"]) not in applications
 
@@ -318,7 +328,7 @@ class InitTemplate:
         return tuple(map(mask_query, notes))
 
     def _describe_uncompared_servers(self) -> Iterator[str]:
-        """`[application]` has one folder for all servers."""
+        """Yield a note for the servers whose application is not compared: `[application]` has one folder for all."""
         names = [node.name for node in self.nodes if "app" in node.roles]
         directory = self.application_settings.get("directory")
         if names and not directory:
@@ -353,7 +363,7 @@ class InitTemplate:
                 yield f"the probe {url} {REPEATED_CHECK_PROBLEM}: {REPEATED_CHECK_FIX}"
 
     def _describe_conflicts(self) -> Iterator[str]:
-        """Load balancers whose health checks are not the ones that are written."""
+        """Yield a note for each load balancer whose health checks differ from those that are written to the file."""
         checks = {(server.address, server.port): server.check for server in self.servers}
         for name, _, balancer in self.balancers:
             other = [s.name for s in balancer.servers if s.check.path and s.check != checks[s.address, s.port]]
@@ -376,7 +386,7 @@ def _split_request(server: WrittenServer, template: InitTemplate) -> tuple[str, 
 
 
 def list_frontends_of_backends(balancer: WrittenBalancer) -> tuple[WrittenFrontend, ...]:
-    """Where a request for `/` reaches a managed backend; all frontends if the plugin does not know that."""
+    """Return the frontends at which a request for `/` reaches a managed backend; all if the plugin does not know."""
     if not (balancer.backends_setting and balancer.frontends_by_backend):
         return balancer.frontends
     backends = balancer.settings[balancer.backends_setting]
@@ -434,7 +444,10 @@ def find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str,
 
 
 def list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], Machine]]:
-    """Each host once: servers by their names in the load balancers, members by their host names."""
+    """Yield the name, roles and machine of each server and member.
+
+    Servers get their names from the load balancers, and members from their host names.
+    """
     taken = {name: 1 for name, _, _ in template.balancers}
     members = [Machine(member) for member in template.replica_set[1].members] if template.replica_set else []
     servers = [machine.server for machine in (*template.machines, *members)]

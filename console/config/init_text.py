@@ -121,7 +121,10 @@ def _render_ports(machine: Machine) -> Iterator[str]:
 
 
 def _render_probes(template: InitTemplate) -> Iterator[str]:
-    """Guessed addresses are comments: one that does not work from this machine would be a false alarm."""
+    """Yield the lines of the `[[probes]]` tables.
+
+    Guessed addresses are written as comments: one that does not work from this machine would be a false alarm.
+    """
     active = [
         *({"url": url} for url in template.probe_urls),
         *(t for t, reason in template.virtual_address_probe_results if not reason),
@@ -145,6 +148,7 @@ def _render_probes(template: InitTemplate) -> Iterator[str]:
 
 
 def _propose_probes(template: InitTemplate) -> Iterator[dict[str, str]]:
+    """Yield a guessed `[[probes]]` table for each frontend of the load balancers."""
     owners = Counter(address for *_, config in template.balancers for address in {f.address for f in config.frontends})
     for name, _, balancer in template.balancers:
         remote = template.balancer_hosts.get(name)
@@ -167,7 +171,7 @@ def _render_pairs(table: Mapping[str, TomlValue]) -> Iterator[str]:
 
 
 def _render_value(value: TomlValue) -> str:
-    """JSON strings, numbers and lists are valid in TOML, except for the character DEL."""
+    """Return a value as TOML. JSON strings, numbers and lists are valid TOML, except for the character DEL."""
     if isinstance(value, Mapping):
         return f"{{ {', '.join(_render_pairs(value))} }}" if value else "{}"
     plain = value if isinstance(value, str | int) else list(value)
@@ -187,6 +191,9 @@ def _find_majority_settings(nodes: Sequence[Mapping[str, Any]]) -> dict[str, Any
 
 
 def _subtract_role_settings(node: Mapping[str, Any], role: Mapping[str, Any]) -> dict[str, Any]:
-    """What the node's own table needs; what was not found on its host is set to an empty value."""
+    """Return the settings in which a node differs from its role.
+
+    A setting that only the role has gets an empty value.
+    """
     own = {key: value for key, value in node.items() if value != role.get(key)}
     return own | {key: type(value)() for key, value in role.items() if key not in node}

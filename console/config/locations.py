@@ -8,9 +8,9 @@ SYSTEM_CONFIG_DIR = "/etc/watchkeeper"
 BUNDLED_RUNBOOKS_DIR = Path(__file__).resolve().parents[1] / "change" / "runbook" / "bundled"
 RUNBOOK_SUFFIXES = (".toml", ".md")
 LAB_CLUSTER_FILE = "labs/lab/cluster.toml"
-"""In the state directory, while the lab exists."""
+"""The cluster file of the lab, relative to the state directory. It exists while the lab does."""
 DEMO_MARKER_FILE = "labs/lab/demo"
-"""Exists if that lab was started by a demo, and ends with it."""
+"""A file that exists if the lab was started by a demo, and ends with that demo."""
 DEMO_STATE_DIR = "labs/demo.state"
 """Journal and recording of the newest demo; the next one deletes them. No lab can have this name."""
 
@@ -20,7 +20,7 @@ def get_system_config_dir() -> Path:
 
 
 def find_files(config_dir: Path, folder: str, suffixes: tuple[str, ...]) -> dict[str, Path]:
-    """Paths by name; the operator's own file has priority over that of the site."""
+    """Return the files of a folder by name. The operator's own file has priority over that of the site."""
     paths: list[Path] = []
     for root in (get_system_config_dir(), config_dir):
         with suppress(OSError):  # missing, or only for another group
@@ -33,7 +33,7 @@ def find_clusters(config_dir: Path) -> dict[str, Path]:
 
 
 def find_runbooks(config_dir: Path) -> dict[str, Path]:
-    """Paths by name; a bundled runbook has priority over one of the operator with the same name."""
+    """Return the runbook files by name. A bundled runbook has priority over one of the operator with the same name."""
     bundled = {path.stem: path for path in sorted(BUNDLED_RUNBOOKS_DIR.iterdir()) if path.suffix in RUNBOOK_SUFFIXES}
     return find_files(config_dir, "runbooks", RUNBOOK_SUFFIXES) | bundled
 
@@ -46,5 +46,5 @@ def select_state_dir(state_dir: Path, cluster_file: Path) -> Path:
 
 
 def is_lab_cluster_file(path: Path) -> bool:
-    """Whether a lab or a rehearsal has written it, whatever its name."""
+    """Whether a lab or a rehearsal has written this cluster file, whatever its name."""
     return path.with_name("lab.json").exists()

@@ -10,7 +10,7 @@ TABLES_WITH_UNIT = ("service", "size")
 
 
 def set_node_value(text: str, name: str, key: str, value: Mapping[str, Any] | None) -> str:
-    """None removes the setting."""
+    """Return the text with a new value for one setting of a node. None removes the setting."""
     return set_value(text, ("nodes", _find_index(text, name), key), value)
 
 
@@ -19,7 +19,7 @@ def remove_node(text: str, name: str) -> str:
 
 
 def remove_tables(text: str, array: str, key: str, value: str) -> str:
-    """Remove those that have this value, if there are any."""
+    """Return the text without the `[[array]]` tables in which `key` has this value. There need not be any."""
     indexes = [index for index, table in enumerate(parse_text(text).get(array, [])) if table.get(key) == value]
     for index in reversed(indexes):
         text = set_value(text, (array, index), None)
@@ -27,7 +27,10 @@ def remove_tables(text: str, array: str, key: str, value: str) -> str:
 
 
 def rename_units(text: str, node: NodeTable, new_names: Mapping[str, str]) -> str:
-    """A table that the node takes from its role is copied to it: the other nodes of the role may have the old unit."""
+    """Return the text with new names for the units in the `service` and `size` of a node.
+
+    A table that the node takes from its role is copied to the node: the other nodes of the role may have the old unit.
+    """
     renamed = {key: _rename(getattr(node, key) or {}, new_names) for key in TABLES_WITH_UNIT}
     tables = {key: table for key, table in renamed.items() if table != (getattr(node, key) or {})}
     if not tables:

@@ -11,7 +11,10 @@ class AmbiguousNameError(OperatorError):
 
 
 def complete_node_name(layout: Layout, typed: str, *, new_role: str = "", role: str = "") -> str:
-    """The name in the cluster file; an unknown name is returned as it is. Raises AmbiguousNameError."""
+    """Return the name in the cluster file that a typed name means, or an unknown name as it is.
+
+    Raises AmbiguousNameError.
+    """
     names = list_named_nodes(layout, typed, new_role=new_role, role=role)
     if len(names) > 1:
         raise AmbiguousNameError(f"'{typed}' is ambiguous: type {join_names(names, 'or')}")

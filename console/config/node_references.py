@@ -17,7 +17,10 @@ HOST_SETTINGS = ("ssh", "host", "tunnel")
 
 
 def remove_references(text: str, file: ClusterFile, name: str, successor_by_role: Mapping[str, str]) -> str:
-    """A successor takes its place among the first members to ask, and among the servers with background tasks."""
+    """Return the text without the load balancer and the probes of a node, and without its name in other settings.
+
+    A successor takes its place in the URI of the replica set, and among the servers with background tasks.
+    """
     text = remove_tables(text, "balancers", "name", name)
     text = remove_tables(text, "probes", "balancer", name)
     settings: dict[str, object] = {}
@@ -31,11 +34,15 @@ def remove_references(text: str, file: ClusterFile, name: str, successor_by_role
 
 
 def is_used_as_host(text: str, name: str) -> bool:
+    """Whether one of the HOST_SETTINGS anywhere in the text names this node."""
     return name in _list_host_names(parse_text(text))
 
 
 def _replace_seed(file: ClusterFile, name: str, successor: str) -> str:
-    """The new address of the replica set; empty if it stays. If no seed is left, the other members are named."""
+    """Return the URI of the replica set with the successor instead of this member; empty if the URI stays.
+
+    If none of its hosts is left, the other members are named.
+    """
     parts = SEEDS_PATTERN.fullmatch(str((file.table.replica_set or {}).get("uri", "")))
     if parts is None:
         return ""

@@ -28,6 +28,6 @@ def repeats_health_check(url: str, health_paths: Iterable[str]) -> bool:
 
 
 def get_origin(url: str) -> str:
-    """Scheme, host and port, without a port that is the default."""
+    """Return the scheme, host and port of a URL, without a port that is the default."""
     scheme, _, rest = url.lower().partition("://")
     return f"{scheme}://{rest.partition('/')[0].removesuffix(':443' if scheme == 'https' else ':80')}"

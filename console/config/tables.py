@@ -16,7 +16,7 @@ class NodeSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The settings that a node can take from its role."""
 
     port: int | None = None
-    """Of its service, where it is not the health table's, or where several nodes share one address."""
+    """The port of its service, if that is not the one in `[health]`, or if several nodes share one address."""
     service: dict[str, Any] | None = None
     size: dict[str, Any] | None = None
     disk: dict[str, Any] | None = None
@@ -85,9 +85,9 @@ class RecordingTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_f
     """The `[recording]` table: where the past of the cluster is stored, and how much of it."""
 
     console: bool = True
-    """False: only `watchkeeper record` records."""
+    """Whether an open console records. If not, only `watchkeeper record` does."""
     directory: str = ""
-    """Empty: in the state directory."""
+    """The directory of the recording; if it is empty, the recording is in the state directory."""
     group: str = ""
     """The Unix group that may read the recording."""
     max_age_s: Annotated[float, msgspec.Meta(ge=600, le=3650 * 86400)] = 14 * 86400.0

@@ -16,7 +16,7 @@ from console.base.toml.textfile import decode_text, parse_toml
 
 NEWLINE_PATTERN = re.compile(r"\r\n?|\n")
 COMMENT_LINE_PATTERN = re.compile(rf"(?<=[\r\n])([^\S\r\n]*#[^\r\n]*[\r\n]+)|#[^\r\n]*|{STRING_PATTERN.pattern}")
-"""Its group is a line with only a comment. Other comments and strings match too, so that their content is skipped."""
+"""Captures a line with only a comment. Other comments and strings match too, so that their content is skipped."""
 LINE_END_PATTERN = re.compile(r"(?>[^\S\r\n]*)(?P<comma>,?)[^\S\r\n]*(?:#[^\r\n]*)?(?:\r\n?|\n|\Z)")
 """What can follow the last value of a line."""
 NEXT_COMMA_PATTERN = re.compile(r"\A(?P<gap>(?:\s|#[^\r\n]*[\r\n])*),[ \t]*")
@@ -33,7 +33,10 @@ def format_table(array: str, settings: Mapping[str, Any]) -> str:
 
 
 def set_value(text: str, path: KeyPath, value: object) -> str:
-    """None removes it. The text stays as it is if it lacks the table for this value."""
+    """Return the text with a new value at this path; None removes the value.
+
+    The text stays as it is if it lacks the table for this value.
+    """
     values = parse_text(text)
     parent: Any = values
     for key in path[:-1]:
@@ -64,7 +67,10 @@ def _get_child(parent: Any, key: str | int) -> Any:
 
 
 def _require_values(text: str, values: Mapping[str, Any]) -> str:
-    """An array whose last header was removed counts as empty."""
+    """Return the edited text if it has exactly these values, or else raise ValueError.
+
+    An array whose last header was removed counts as empty.
+    """
     empty_arrays = {key: value for key, value in values.items() if value == []}
     if empty_arrays | parse_text(text) != values:
         raise ValueError("the edit would also change other settings")
@@ -72,7 +78,7 @@ def _require_values(text: str, values: Mapping[str, Any]) -> str:
 
 
 def _change(text: str, path: KeyPath, old: object, new: object) -> str:
-    """Of a table or a list, only the parts that differ change."""
+    """Return the text with `new` instead of `old`. Of a table or a list, only the parts that differ are rewritten."""
     if old == new:
         return text
     if old is None:
@@ -92,7 +98,7 @@ def _change(text: str, path: KeyPath, old: object, new: object) -> str:
 
 
 def _replace_value(text: str, entry: Entry, value: object) -> str:
-    """A string keeps its kind of quotes, if it needs no escapes."""
+    """Return the text with a new value for an entry. A string keeps its kind of quotes, if it needs no escapes."""
     written = _format_value(value)
     if text[entry.value_start] == "'" and written == f'"{value}"' and "'" not in written:
         written = f"'{value}'"
@@ -100,6 +106,7 @@ def _replace_value(text: str, entry: Entry, value: object) -> str:
 
 
 def _change_list(text: str, path: KeyPath, old: Sequence[object], new: Sequence[object]) -> str:
+    """Return the text with a changed list: surplus items are removed first, then the others are changed or added."""
     kept = list(old)
     while len(kept) > len(new):
         index = next((index for index, item in enumerate(new) if item != kept[index]), len(new))
@@ -141,7 +148,7 @@ def _remove(text: str, path: KeyPath) -> str:
 
 
 def _remove_entry(text: str, entry: Entry) -> str:
-    """One comma goes with it, and its lines if they have no other value."""
+    """Return the text without an entry and one comma. Its lines go too if they have no other value."""
     comments = _find_comment_lines(text, entry)
     before = text[: entry.start]
     after, comma_count = NEXT_COMMA_PATTERN.subn(r"\g<gap>", text[entry.end :])
@@ -161,7 +168,7 @@ def _find_comment_lines(text: str, entry: Entry) -> str:
 
 
 def _match_own_line_end(text: str, entry: Entry) -> re.Match[str] | None:
-    """None if the entry shares a line with another value or a bracket."""
+    """Match the rest of an entry's line; return None if the entry shares its line with another value or a bracket."""
     return None if _get_line_before(text, entry).strip() else LINE_END_PATTERN.match(text, entry.end)
 
 

@@ -13,7 +13,10 @@ class KeepsAnswers(Protocol):
     """Shells that read again only what may have changed."""
 
     async def read_stamp(self, host: str) -> str:
-        """Return a text that changes with its configuration and its services; empty: unknown. Raises ShellError."""
+        """Return a text that changes with the host's configuration and services; empty if unknown.
+
+        Raises ShellError.
+        """
 
     def forget_answers(self) -> None:
         """Forget what can change without a change of a file, such as the rules of sudo."""

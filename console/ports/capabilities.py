@@ -13,12 +13,15 @@ from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 
 
 def supports[CapabilityT](plugin: object, protocol: type[CapabilityT]) -> TypeGuard[CapabilityT]:
-    """For a plugin that may be None: after `isinstance`, mypy would skip the code that uses it as unreachable."""
+    """Whether a plugin, which may be None, implements a protocol.
+
+    After a plain `isinstance`, mypy would take the code that uses the plugin for unreachable, and skip it.
+    """
     return isinstance(plugin, protocol)
 
 
 def mark_unsupported_backends(port: BalancerPort, view: BalancerView) -> BalancerView:
-    """The view, in which every backend refuses what its plugin does not support."""
+    """Return the view, with each backend marked with the capabilities that its plugin does not support."""
     reported = {backend.name: backend for backend in view.pools}
     names = dict.fromkeys((*view.backends, *reported, *(server.backend for server in view.servers)))
     missing = _list_missing_protocols(port)
@@ -31,7 +34,10 @@ def _list_missing_protocols(port: BalancerPort) -> list[type]:
 
 
 def _add_refusals(missing: list[type], backend: Backend) -> Backend:
-    """Each reason is in `unsupported`, and also in its `refuses_…` field if there is one."""
+    """Return the backend with a reason for each capability that it lacks; `missing` are those that its plugin lacks.
+
+    Each reason is in `unsupported`, and also in its `refuses_…` field if there is one.
+    """
     if Persists in missing:  # the default of this field is not the plugin's own reason
         backend = replace(backend, refuses_lines="")
     reasons = {

@@ -13,7 +13,7 @@ _after_edit = ContextVar[Sequence[str]]("after_edit", default=())
 
 @contextmanager
 def collect_edited_hosts() -> Iterator[dict[str, CommandSender]]:
-    """The hosts on which this block has edited a file, by name; also the tasks that it starts report to it."""
+    """Collect the hosts on which the block edits a file, by name. The edits of tasks that it starts count too."""
     hosts: dict[str, CommandSender] = {}
     token = _edited_hosts.set(hosts)
     try:
@@ -34,5 +34,5 @@ def announce_after_edit(argv: Sequence[str]) -> AbstractContextManager[object]:
 
 
 def get_after_edit() -> Sequence[str]:
-    """The command without its last argument, the reason; empty if the site has none."""
+    """Return the site's `after_edit` command without its last argument, the reason; empty if the site has none."""
     return _after_edit.get()

@@ -1,4 +1,4 @@
-"""What a plugin with flags measures on the servers, because their load balancer reports nothing."""
+"""What a plugin that drains servers with flag files measures on them, because their load balancer reports nothing."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Protocol, runtime_checkable
@@ -19,7 +19,7 @@ class CheckAnswer(Immutable, kw_only=True):
 
     path: str
     status: int | None = None
-    """None if there is no answer."""
+    """The HTTP status, or None if there is no answer."""
     problem: str = ""
 
 
@@ -27,15 +27,15 @@ class LoggedRequests(Immutable, kw_only=True):
     """What a server has logged since a count began. A request is logged when it ends."""
 
     request_count: int = 0
-    """Without health checks, and without the console's own requests."""
+    """The number of requests, without health checks and without the console's own."""
     quiet_s: float = 0.0
-    """The time after the last of these for which the log is known to be complete."""
+    """The time after the last counted request for which the log is known to be complete."""
     failed_check_count: int = 0
     passed_check_count: int = 0
     series_count: int = 0
     """The requests with SERIES_PROBE_AGENT."""
     has_http2: bool = False
-    """The log shows a request with HTTP/2, also one from before the count."""
+    """Whether the log shows a request with HTTP/2, also one from before the count."""
     sharing_problem: str = ""
     """Why `request_count` includes the requests of other sites; empty if it does not. Silence is still a proof."""
     problem: str = ""
@@ -46,17 +46,17 @@ class RequestsInFlight(Immutable, kw_only=True):
     """What a web server works on now."""
 
     count: int | None = None
-    """None if it is unknown, because of `problem`."""
+    """The number of requests, or None if it is unknown because of `problem`."""
     undecided_count: int = 0
     """Further connections, which have requests in flight if they use HTTP/2, and are idle otherwise."""
     idle_connection_count: int = 0
     is_port_closed: bool = False
-    """Its own host cannot connect to it."""
+    """Whether the web server's own host cannot connect to it."""
     problem: str = ""
 
 
 class RequestCounter(Protocol):
-    """Counts from its first read on."""
+    """Counts the requests in the log of one server, from the first `read` on."""
 
     async def read(self) -> LoggedRequests:
         """Return the numbers so far. Never raises."""
@@ -76,7 +76,7 @@ class KeepsFlags(Protocol):
         """Return a new counter, which reads only when it is asked."""
 
     async def read_requests_in_flight(self, server: str) -> RequestsInFlight:
-        """Ask the web server."""
+        """Ask the web server of this server how many requests it works on."""
 
     def list_setup_tests(self, server: str) -> Mapping[str, Callable[[], Awaitable[Verification]]]:
         """Return the tests for `config test` by name. They change nothing."""
@@ -87,7 +87,7 @@ class SendsCountedRequests(Protocol):
     """A probe that can stand in for clients."""
 
     async def send_counted_request(self) -> ProbeReply:
-        """Like `look`, with the user agent COUNTED_PROBE_AGENT."""
+        """Send one request like `look`, but with the user agent COUNTED_PROBE_AGENT."""
 
     async def send_series(self, count: int) -> None:
         """Send up to so many requests on one connection, with the user agent SERIES_PROBE_AGENT. Never raises."""

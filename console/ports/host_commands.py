@@ -17,21 +17,27 @@ class HostCommand(Immutable, kw_only=True):
     timeout_s: float = 10.0
     uses_sudo: bool = False
     sudo_user: str = ""
-    """Empty: root."""
+    """The user as whom sudo runs the command; empty for root."""
     calls_sudo: bool = False
-    """It is a script that runs only some of its commands with sudo, such as the first one of a pipe."""
+    """Whether it is a script that runs only some of its commands with sudo, such as the first one of a pipe."""
     masks_keys: bool = False
-    """Private keys in its outputs are masked before these leave the host."""
+    """Whether private keys in its outputs are masked before these leave the host."""
     max_age_s: float = 0.0
     """How long the answer to a read stays valid, unless the host is changed or connected again."""
     depends_on: str = ""
-    """An earlier answer is valid only if this text was the same."""
+    """A text that must be the same for an earlier answer to be reused."""
     watched_paths: tuple[str, ...] = ()
-    """An earlier answer stays valid while these files are unchanged, except in the check under the lease."""
+    """The files whose change ends the validity of an earlier answer.
+
+    While they are unchanged, the answer stays valid, except in the check under the lease.
+    """
 
     @property
     def full_argv(self) -> list[str]:
-        """As it is run. With `-n`, sudo fails instead of asking for a password."""
+        """The command as it is run, with sudo and the masking of keys.
+
+        With `-n`, sudo fails instead of asking for a password.
+        """
         argv = ["sudo", "-n", *self.sudo_arguments] if self.uses_sudo else list(self.argv)
         return add_key_masking(argv) if self.masks_keys else argv
 
@@ -48,7 +54,10 @@ class HasReader(Protocol):
         """Run a command that changes nothing. Equal ones may run only once. Raises ShellError."""
 
     async def send_change(self, command: HostCommand) -> Completed:
-        """Run it exactly once, by itself. No earlier answer of the host is valid afterwards. Raises ShellError."""
+        """Run a command exactly once, by itself.
+
+        No earlier answer of the host is valid afterwards. Raises ShellError.
+        """
 
 
 async def send_read(shell: Shell, command: HostCommand) -> Completed:

@@ -13,9 +13,9 @@ class FileState(Immutable, kw_only=True):
 
     exists: bool
     is_public: bool
-    """Every user of the host can read it."""
+    """Whether every user of the host can read the file."""
     is_copyable: bool
-    """It is a small regular file, to which no link of another user leads."""
+    """Whether it is a small regular file, to which no link of another user leads."""
     free_backup_number: int
 
 
@@ -23,7 +23,10 @@ class FilePlace(Immutable, kw_only=True):
     """The path to which a file is to be copied. All fields but the first are None if nothing is there yet."""
 
     wanted_owner: str
-    """`user:group`; what the runbook leaves out is that of the present file, or else root and the user's own group."""
+    """The owner of the copy, as `user:group`.
+
+    What the runbook leaves out is taken from the present file, or else is root and the user's own group.
+    """
     rights: FileRights | None = None
     changed_at: datetime | None = None
     digest: str | None = None
@@ -36,7 +39,10 @@ class HostFiles(Protocol):
     async def describe(self, path: str) -> FileState: ...
 
     async def examine(self, path: str, owner: str) -> FilePlace:
-        """Also refuses a path or an owner that no copy can have."""
+        """Return what is at the path to which a file is to be copied.
+
+        Also refuses a path or an owner that no copy can have.
+        """
 
     async def has_backup(self, file: NeededFile) -> bool:
         """Return whether `place` has begun, and `restore` has not ended."""
@@ -65,9 +71,12 @@ class EnablesAtBoot(Protocol):
     def unit(self) -> str: ...
 
     async def is_disabled_at_boot(self) -> bool:
-        """Return whether it needs to be enabled. Raises Refused if it does, and this operator cannot do that."""
+        """Return whether the service needs to be enabled.
+
+        Raises Refused if it does, and this operator cannot do that.
+        """
 
     async def set_start_at_boot(self, *, is_enabled: bool) -> None:
-        """Raises Refused or Unclear."""
+        """Turn the start at boot on or off. Raises Refused or Unclear."""
 
     def start_at_boot_command(self, *, is_enabled: bool) -> str: ...

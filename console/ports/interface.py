@@ -79,5 +79,5 @@ def _wrap_look(look: Callable[..., Awaitable[Any]], expected: Any, plugin: str) 
 
 
 def _describe_type(value: object) -> str:
-    """The name of its type; the value itself may contain secrets."""
+    """Return the name of a value's type. The value itself is not shown, because it may contain secrets."""
     return "None" if value is None else type(value).__name__

@@ -16,5 +16,8 @@ def read_masking_functions() -> str:
 
 
 def add_key_masking(argv: Sequence[str]) -> list[str]:
-    """The mask is outside of a `sudo` in the command, so it needs neither root nor a rule."""
+    """Return a command that runs this one, and masks the private keys in its output.
+
+    The masking is outside of any `sudo` in the command, so it needs neither root nor a rule.
+    """
     return ["sh", "-c", f'{read_masking_functions()}run_masked "$@"', "sh", *argv]

@@ -74,9 +74,9 @@ class Context:
     hosts: Mapping[str, str] = field(default_factory=dict)
     """The shell name of each node that has a shell."""
     sudo_passwords: "SudoPasswords | None" = None  # noqa: UP037
-    """Only for the plugin of `[shell]`, if the operator was asked."""
+    """The passwords that the operator was asked for; only for the plugin of `[shell]`."""
     virtual_addresses: tuple[str, ...] = ()
-    """Those of the load balancers; only for the plugin of `[shell]`."""
+    """The virtual addresses of the load balancers; only for the plugin of `[shell]`."""
     site_names: tuple[str, ...] = ()
     """The host names that the probes ask for."""
 
@@ -94,11 +94,14 @@ def find_bundled_dir(kind: str) -> Path:
 
 
 IMPORT_LOCK = threading.RLock()
-"""Clusters are opened in several threads; none may get a module that another has only half loaded."""
+"""Held while a plugin is imported.
+
+Clusters are opened in several threads, and none may get a module that another has only half loaded.
+"""
 
 
 class PluginLoader(Immutable):
-    """The folders of plugins; the first one that has the name is used."""
+    """Finds and loads plugins. Of its folders, the first one that has the name is used."""
 
     folders: tuple[Path, ...]
 
@@ -184,7 +187,7 @@ class PluginLoader(Immutable):
 
 
 def _check_provider(name: str, port: str, provider: type[Any]) -> None:
-    """Raises PluginError if the class lacks something that its port requires."""
+    """Raise PluginError if the class lacks something that its port requires."""
     if port not in PORT_NAMES:
         return
     if not isinstance(provider, type):

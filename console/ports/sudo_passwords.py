@@ -11,24 +11,25 @@ class SudoPasswords:
     """The passwords for the hosts of one cluster."""
 
     latest: Secret | None = None
-    """The one to try on a host that has not accepted any yet."""
+    """The password to try on a host that has not accepted any yet."""
     accepted: dict[str, Secret] = field(default_factory=dict)
-    """By host."""
+    """The password that each host has accepted."""
     rejecting_host: str = ""
-    """The last host that has rejected one."""
+    """The last host that has rejected a password."""
     is_needed: bool = False
-    """sudo asks for a password on at least one host."""
+    """Whether sudo asks for a password on at least one host."""
     may_ask: bool = True
     withheld_hosts: set[str] = field(default_factory=set)
-    """They get none, because they are not known to be in the cluster."""
+    """The hosts that get no password, because they are not known to be in the cluster."""
 
     def get(self, host: str) -> Secret | None:
         return None if host in self.withheld_hosts else self.accepted.get(host, self.latest)
 
     def reject(self, host: str, password: Secret) -> None:
-        """No further host gets a rejected password, because hosts can share an account that locks after failures.
+        """Record that a host has rejected a password, and give it to no further host.
 
-        If this host has accepted it before, it was changed, so the hosts that have accepted it lose it too.
+        Hosts can share an account that locks after failures. If this host has accepted the password before, it was
+        changed, so the hosts that have accepted it lose it too.
         """
         self.rejecting_host = host
         text = password.reveal()  # the operator may have typed it more than once
@@ -42,10 +43,13 @@ _PASSWORDS_BY_FILE: dict[Path, SudoPasswords] = {}
 
 
 def get_sudo_passwords(cluster_path: Path) -> SudoPasswords | None:
-    """Each cluster file has its own, so that no password reaches the hosts of another cluster."""
+    """Return the passwords that were typed for this cluster file, if any.
+
+    Each cluster file has its own, so that no password reaches the hosts of another cluster.
+    """
     return _PASSWORDS_BY_FILE.get(cluster_path.absolute())
 
 
 def keep_sudo_passwords(cluster_path: Path, passwords: SudoPasswords) -> None:
-    """Give them to all plugins that this process makes from the file from now on."""
+    """Keep the passwords for all plugins that this process makes from this cluster file from now on."""
     _PASSWORDS_BY_FILE[cluster_path.absolute()] = passwords

@@ -7,5 +7,5 @@ LOGIN_ENV_VAR = "WATCHKEEPER_WEB_LOGIN"
 
 
 def get_browser_login() -> str:
-    """How the user of the browser has logged in; empty at a terminal."""
+    """Return how the user of the browser has logged in, or an empty text if this console runs at a terminal."""
     return os.environ.get(LOGIN_ENV_VAR, "")

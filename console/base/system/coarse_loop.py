@@ -8,7 +8,10 @@ TIMER_RESOLUTION_S = 0.25
 
 
 class CoarseEventLoop(asyncio.SelectorEventLoop):
-    """Fires longer timers together, up to TIMER_RESOLUTION_S late: waking up costs more than most of their work."""
+    """An event loop that fires its longer timers together, up to TIMER_RESOLUTION_S late.
+
+    Waking up costs more than the work of most timers.
+    """
 
     def call_at[*CallbackArgs](
         self,

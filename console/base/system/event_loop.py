@@ -1,4 +1,4 @@
-"""The end of an event loop: once the work is done, no task that is left over keeps the program from ending.
+"""Runs an event loop and ends it, so that no task that is left over keeps the program from ending.
 
 `asyncio.run` cancels such tasks once, and then waits without a time limit. But a library may lose a cancellation, or
 turn it into an error after which the task continues.
@@ -22,7 +22,10 @@ LONG_COMMAND_GC_THRESHOLD = 10_000
 def run_in_new_loop[ResultT](
     work: Coroutine[Any, Any, ResultT], loop_factory: Callable[[], asyncio.AbstractEventLoop] | None = None
 ) -> ResultT:
-    """As `asyncio.run`. The work itself has no time limit, also after Ctrl-C: it may be waiting for a change to end."""
+    """Run the work like `asyncio.run`, but wait only a limited time for the tasks that it leaves behind.
+
+    The work itself has no time limit, also after Ctrl-C: it may be waiting for a change to end.
+    """
     has_stuck_tasks = False
 
     async def run_and_clean_up() -> ResultT:
@@ -44,7 +47,10 @@ def run_in_new_loop[ResultT](
 
 
 def schedule_frequent_collection(loop: asyncio.AbstractEventLoop) -> None:
-    """Short commands rarely collect garbage, to be fast. In a long wait, their memory would grow for many minutes."""
+    """Collect garbage more often once the command has run for LONG_COMMAND_S.
+
+    Short commands rarely collect garbage, to be fast. In a long wait, their memory would grow for many minutes.
+    """
     if gc.get_threshold()[0] > LONG_COMMAND_GC_THRESHOLD:
         loop.call_later(LONG_COMMAND_S, gc.set_threshold, LONG_COMMAND_GC_THRESHOLD)
 

@@ -17,14 +17,17 @@ def expand_home(path: str | Path) -> Path:
 
 
 def to_file_name(name: str) -> str:
-    """With `_` for each special character. Letters are in UTF-8 on disk, because the locale may lack them."""
+    """Return a name as a file name, with `_` for each special character.
+
+    Letters are in UTF-8 on disk, because the locale may lack them.
+    """
     return os.fsdecode(re.sub(r"[^\w-]", "_", name).encode())
 
 
 def is_missing(path: Path) -> bool:
-    """False if it may exist in a directory that this user cannot read.
+    """Whether nothing exists at this path.
 
-    There, `Path.exists` returns False too.
+    A path in a directory that this user cannot read is not missing, although `Path.exists` returns False for it.
     """
     try:
         path.stat()
@@ -87,7 +90,10 @@ def find_unwritable_reason(path: Path) -> str:
 
 
 def _copy_ownership(status: os.stat_result, descriptor: int) -> None:
-    """Only members may give a file to a group. Another group will do if that changes nobody's rights."""
+    """Give the open file the group of the old file, and also its owner if this process is root.
+
+    Only the members of a group may give a file to it. Another group will do if that changes nobody's rights.
+    """
     try:
         os.fchown(descriptor, status.st_uid if os.geteuid() == 0 else -1, status.st_gid)
     except PermissionError:
@@ -107,7 +113,7 @@ def _find_group_name(group_id: int) -> str:
 
 
 def _is_mount_point(file: Path) -> bool:
-    """`Path.is_mount` misses a mount within one file system."""
+    """Whether the file itself is mounted. `Path.is_mount` misses a mount within one file system."""
     escaped = re.sub(rb"[ \t\n\\]", lambda match: b"\\%03o" % ord(match[0]), bytes(file))
     with suppress(OSError):
         return any(line.split()[4] == escaped for line in Path("/proc/self/mountinfo").read_bytes().splitlines())
@@ -131,5 +137,5 @@ def describe_world_writable_risk(path: Path) -> str:
 
 
 def format_file_uri(path: Path) -> str:
-    """Like `Path.as_uri`, which loads an HTTP client."""
+    """Return the `file://` URI of a path. `Path.as_uri` does the same, but loads an HTTP client."""
     return f"file://{quote(bytes(path.absolute()))}"

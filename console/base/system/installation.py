@@ -32,7 +32,7 @@ def make_install_command(extra: str) -> str:
 
 
 def _read_origin() -> dict[str, Any]:
-    """Where it was installed from, as the installer recorded it; empty for a package from an index."""
+    """Return the installer's record of where Watchkeeper came from; it is empty for a package from an index."""
     try:
         return json.loads(distribution(PACKAGE_NAME).read_text("direct_url.json") or "{}")  # type: ignore[no-any-return]
     except PackageNotFoundError, ValueError:

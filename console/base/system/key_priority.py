@@ -1,4 +1,4 @@
-"""Lets the answer to a key come before work that can wait.
+"""Lets the answer to a key press come before work that can wait.
 
 A key needs several turns of the event loop. In a large cluster, each of these turns could otherwise compute the rates
 of several load balancers, and a snapshot.
@@ -19,7 +19,7 @@ CHECK_INTERVAL_S = 0.02
 
 
 class KeyPriority:
-    """Knows until when the newest key comes first."""
+    """Holds other work back until the newest key press has been answered."""
 
     def __init__(self) -> None:
         self._ends_s = -math.inf
@@ -38,4 +38,4 @@ class KeyPriority:
 
 
 KEY_PRIORITY = KeyPriority()
-"""A process has one keyboard, also when it watches several clusters."""
+"""The only instance, because a process has one keyboard, also when it watches several clusters."""

@@ -13,7 +13,7 @@ from typing import Any
 lazy import psutil
 
 RECORD_ORIGIN_KEY = "origin"
-"""In a record that a takeover has copied: who wrote it first, when, and with which hash."""
+"""The key of a record that a takeover has copied; its value says who wrote it first, when, and with which hash."""
 START_TICKS_INDEX = 19
 """`starttime` of proc_pid_stat(5), counted from the field after the name."""
 START_TIME_TOLERANCE_S = 1.5
@@ -44,7 +44,7 @@ def is_writer_alive(body: Mapping[str, Any]) -> bool:
 
 
 def has_writer_exited(body: Mapping[str, Any]) -> bool:
-    """Whether this process ran on this machine and has ended."""
+    """Whether the process that wrote this record ran on this machine, and has ended."""
     return body.get("host.name") == platform.node() and not is_writer_alive(body)
 
 
@@ -64,7 +64,10 @@ def _read_start_s(pid: int) -> float:
 
 
 def list_crashed_runs(folder: Path, cluster: str) -> tuple[str, ...]:
-    """Runs of this machine that died with the lock, or could not release their lease; does not lock the file."""
+    """Return the runs of this machine that died with the lock, or could not release their lease.
+
+    The lock file is read without locking it.
+    """
     content = _peek_at_lock_file(folder, cluster)
     process = content.get("process")
     if not isinstance(process, dict):  # written by an earlier version
@@ -73,7 +76,10 @@ def list_crashed_runs(folder: Path, cluster: str) -> tuple[str, ...]:
 
 
 def describe_lock_holder(folder: Path, cluster: str) -> str:
-    """The change that holds the lock on this machine; empty if none does. A test of the lock could refuse a run."""
+    """Describe the change that holds the lock on this machine, or return an empty text if none does.
+
+    The file is only read, because taking the lock as a test could make a real run be refused.
+    """
     content = _peek_at_lock_file(folder, cluster)
     process = content.get("process")
     is_held = content.get("run") and isinstance(process, dict) and is_writer_alive(process)
@@ -81,6 +87,7 @@ def describe_lock_holder(folder: Path, cluster: str) -> str:
 
 
 def _peek_at_lock_file(folder: Path, cluster: str) -> dict[str, Any]:
+    """Return the content of the lock file without locking it, or nothing if it cannot be read."""
     try:
         handle = os.open(locate_lock_file(folder, cluster), os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
     except OSError:

@@ -14,7 +14,7 @@ V2_LOCAL_HEADER = b"\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
 async def open_proxied_connection(
     host: str, port: int, version: ProxyProtocol, *, tunnel: OpensSockets | None = None, **tls_options: Any
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """As `open_connection`, but with the header of this version, if any, before the TLS handshake."""
+    """Connect like `open_connection`, and send the header of this version, if any, before the TLS handshake."""
     if not version:
         return await open_connection(host, port, tunnel=tunnel, **tls_options)
     reader, writer = await open_connection(host, port, tunnel=tunnel)

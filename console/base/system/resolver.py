@@ -1,4 +1,4 @@
-"""Host names with name servers that do not answer, and with several addresses."""
+"""Resolves host names and connects to them, also if a name server is silent or a name has several addresses."""
 
 import asyncio
 import errno
@@ -28,7 +28,7 @@ class Resolver:
 
     @staticmethod
     def install() -> None:
-        """Use it for the running event loop."""
+        """Make the running event loop look up host names with a Resolver."""
         loop = asyncio.get_running_loop()
         if "getaddrinfo" not in vars(loop):
             setattr(loop, "getaddrinfo", Resolver(loop).getaddrinfo)  # noqa: B010 - it replaces a method
@@ -36,7 +36,10 @@ class Resolver:
     async def getaddrinfo(
         self, host: Any, port: Any, *, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
     ) -> AddressInfoList:
-        """As `asyncio.loop.getaddrinfo`; the same lookup is never made twice at a time."""
+        """Look up a host like `asyncio.loop.getaddrinfo`.
+
+        Callers that ask the same at the same time share one lookup.
+        """
         lookup = (host, port, family, type, proto, flags)
         if lookup not in self._pending:
             self._pending[lookup] = self._loop.create_future()
@@ -70,7 +73,7 @@ class OpensSockets(Protocol):
 async def open_connection(
     host: str, port: int, *, tunnel: OpensSockets | None = None, **options: Any
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """As `asyncio.open_connection`, through `Context.tunnel` if it is given.
+    """Connect like `asyncio.open_connection`, through `Context.tunnel` if it is given.
 
     Also with several addresses, the error shows whether one of them refused.
     """

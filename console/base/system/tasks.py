@@ -35,14 +35,20 @@ class TaskOwner:
         await self.close()
 
     def start[ResultT](self, name: str, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
-        """Run it once. An exception is reported as a failure, so `work` catches those that it expects."""
+        """Run the work once in the background.
+
+        An exception is reported as a failure, so `work` catches those that it expects.
+        """
         task = asyncio.create_task(work, name=name)  # noqa: TID251
         self._tasks.add(task)
         task.add_done_callback(partial(self._collect, name))
         return task
 
     def start_shared[ResultT](self, work: Coroutine[Any, Any, ResultT]) -> asyncio.Task[ResultT]:
-        """For `wait_for_shared`: its exception goes only to the callers that still wait, and is no failure."""
+        """Start work whose result several callers await with `wait_for_shared`.
+
+        Its exception goes only to the callers that still wait, and is not reported as a failure.
+        """
         task = asyncio.create_task(work)  # noqa: TID251
         self._tasks.add(task)
         task.add_done_callback(partial(self._collect, ""))
@@ -51,7 +57,10 @@ class TaskOwner:
     async def run_shielded[ResultT](
         self, work: Coroutine[Any, Any, ResultT], timeout_s: float | None = None
     ) -> ResultT:
-        """Its result or exception, or TimeoutError. It continues if the caller is cancelled or stops waiting."""
+        """Run the work and return its result. Raises its exception, or TimeoutError.
+
+        The work continues if the caller is cancelled or stops waiting.
+        """
         task = self.start_shared(work)
         await asyncio.wait([task], timeout=timeout_s)
         if not task.done():
@@ -59,11 +68,17 @@ class TaskOwner:
         return task.result()
 
     def keep_running(self, name: str, function: Callable[[], Awaitable[object]]) -> asyncio.Task[None]:
-        """Run it until it returns. After an exception, report the failure, and call it again after a pause."""
+        """Run the function until it returns.
+
+        After an exception, report the failure, and call it again after a pause.
+        """
         return self.start(name, _restart_after_failures(name, function))
 
     def repeat(self, name: str, function: Callable[[], Awaitable[object]], interval_s: float) -> asyncio.Task[None]:
-        """Call it again and again, each time after a pause of `interval_s`; otherwise like `keep_running`."""
+        """Call the function again and again, each time after a pause of `interval_s`.
+
+        Failures are handled as in `keep_running`.
+        """
 
         async def call_forever() -> None:
             while True:
@@ -73,7 +88,10 @@ class TaskOwner:
         return self.keep_running(name, call_forever)
 
     async def finish(self, timeout_s: float | None = None) -> None:
-        """Let the tasks end by themselves. Those that remain after this time, or a cancellation, are cancelled."""
+        """Wait until the tasks end by themselves.
+
+        Cancel those that remain after the timeout, or if this call is cancelled.
+        """
         async with self:
             with suppress(TimeoutError):
                 async with asyncio.timeout(timeout_s):
@@ -116,7 +134,9 @@ async def run_together[ResultT, SecondT, ThirdT, FourthT, FifthT](
 @overload
 async def run_together[ResultT](*parts: Awaitable[ResultT]) -> tuple[ResultT, ...]: ...
 async def run_together(*parts: Awaitable[Any]) -> tuple[Any, ...]:
-    """Run them side by side, and return their results in order. The first exception cancels the rest, and is raised.
+    """Run the parts side by side, and return their results in order.
+
+    The first exception cancels the rest, and is raised.
 
     Unlike with `asyncio.gather`, all have ended when this call ends, also if it is cancelled.
     """
@@ -131,7 +151,10 @@ async def run_together(*parts: Awaitable[Any]) -> tuple[Any, ...]:
 
 
 async def _end_despite_cancellation(tasks: list[asyncio.Task[Any]]) -> None:
-    """A further cancellation is passed on to the tasks, and raised when they have ended."""
+    """Cancel the tasks and wait until they have ended, even if this call is cancelled too.
+
+    Such a cancellation is passed on to the tasks, and raised when they have ended.
+    """
     cancellation = None
     while running := [task for task in tasks if not task.done()]:
         try:
@@ -159,7 +182,10 @@ def list_recent_failures() -> dict[str, BaseException]:
 
 
 class _PluginFailureHandler(logging.Handler):
-    """A plugin that does not use a TaskOwner logs an exception with the name of the task as the message."""
+    """Reports the failed tasks of plugins that do not use a TaskOwner.
+
+    Such a plugin logs the exception, with the name of the task as the message.
+    """
 
     def emit(self, record: logging.LogRecord) -> None:
         if record.exc_info and (error := record.exc_info[1]):

@@ -9,13 +9,19 @@ from console.base.system.proxy_protocol import ProxyProtocol, open_proxied_conne
 from console.base.system.resolver import OpensSockets
 
 APPLICATION_PROTOCOLS = ["http/1.1", "\r\n\r\n"]
-"""The empty line makes an HTTP server without TLS reject the handshake at once, and not wait for more headers."""
+"""The protocols that the handshake offers (ALPN).
+
+The empty line makes an HTTP server without TLS reject the handshake at once, and not wait for more headers.
+"""
 TLS_ALERT_PATTERN = "^(TLSV1|SSLV3)"
 """OpenSSL's names for the alerts of the other side, such as TLSV1_UNRECOGNIZED_NAME."""
 
 
 def make_client_context(ca_file: Path | str = "", ca_text: str = "") -> ssl.SSLContext:
-    """Verify chain and name as curl does, with these authorities or else those of this system. Raises OSError."""
+    """Return a TLS context that verifies chain and name as curl does. Raises OSError.
+
+    It trusts the given authorities, or else those of this system.
+    """
     context = ssl.create_default_context(cafile=ca_file or None, cadata=ca_text or None)
     # By default, Python rejects the authority that `openssl req -x509` makes, because it has no key usage.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
@@ -30,9 +36,10 @@ def format_fingerprint(certificate: bytes) -> str:
 async def fetch_certificate(
     host: str, port: int, name: str, tunnel: OpensSockets | None, proxy_protocol: ProxyProtocol = ""
 ) -> bytes | None:
-    """The unverified certificate for this name; empty if the server rejects the handshake, None without TLS.
+    """Return the certificate that a server presents for this name, without verifying it.
 
-    Raises OSError if there is no connection.
+    The result is empty if the server rejects the handshake, and None if the port does not use TLS. Raises OSError if
+    there is no connection.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False

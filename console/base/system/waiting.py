@@ -60,9 +60,10 @@ async def wait_until[ResultT](
 
 
 async def wait_for_shared[ResultT](future: asyncio.Future[ResultT]) -> ResultT:
-    """Its result; cancelling this call does not cancel it. Its owner must retrieve an exception that comes later.
+    """Return the result of a future that several callers share. Cancelling this call does not cancel the future.
 
-    With `asyncio.shield`, Python prints such an exception with its traceback.
+    The owner of the future must retrieve an exception that comes later. With `asyncio.shield`, Python would print such
+    an exception with its traceback.
     """
     if not future.done():
         await asyncio.wait([future])

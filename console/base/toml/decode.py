@@ -38,7 +38,7 @@ TYPE_DESCRIPTIONS = {
     "array": "a list",
     "object": "a table",
 }
-"""By msgspec's name of the type."""
+"""The words for each type in an error message, by msgspec's name of the type."""
 EXAMPLE_VALUES = {"int": "1", "float": "2.5", "str": '"…"', "bool": "true"}
 
 
@@ -65,7 +65,7 @@ def decode_table[DecodedT](
 
 
 def restore_key_alias(path: str, raw: object) -> str:
-    """A path such as `$.stages[0].says`, ending with the alias of its key if the file uses one."""
+    """Return a path such as `$.stages[0].says` with its last key spelled as in the file, which may use an alias."""
     parent, _, key = path.rpartition(".")
     with suppress(LookupError, TypeError):  # the path leads to no table
         table = _get_value(raw, parent)
@@ -150,6 +150,7 @@ def _coerce(raw: Any, kind: inspect.Type, path: str, key: str) -> Any:
 
 
 def _read_table(raw: Mapping[str, Any], kind: inspect.StructType, path: str) -> dict[str, Any]:
+    """Return one table with its aliases replaced by the keys, and its values converted by `_coerce`."""
     types = {field.encode_name: field.type for field in kind.fields}
     keys = {alias: key for key in types for alias in KEY_ALIASES.get(key, ()) if alias not in types}
     if not kind.forbid_unknown_fields:
@@ -165,6 +166,7 @@ def _read_table(raw: Mapping[str, Any], kind: inspect.StructType, path: str) -> 
 
 
 def _match_choice(raw: str, names: Sequence[str], path: str) -> str:
+    """Return the name that equals the text, apart from capitals and surrounding spaces. Raises InvalidValueError."""
     for name in names:
         if name.casefold() == raw.strip().casefold():
             return name
@@ -174,6 +176,7 @@ def _match_choice(raw: str, names: Sequence[str], path: str) -> str:
 
 
 def _parse_number(raw: str, path: str, key: str) -> str | int | float:
+    """Parse a duration or a size if the key ends in `_s` or `_bytes`; return the text of any other key unchanged."""
     for suffix, (parse, expected) in PARSER_AND_HINT_BY_KEY_SUFFIX.items():
         if key.endswith(suffix):
             try:
@@ -208,7 +211,7 @@ def _describe_expected_type(kinds: Sequence[str], path: str, value: object) -> s
 
 
 def _make_example(kind: str, key: str, value: object) -> str:
-    """The value as it was probably meant, or any other of this type."""
+    """Return the value as it was probably meant, or else any value of this type, for an error message."""
     if isinstance(value, int | float | str | date | time) and not isinstance(value, bool):
         if kind == "str":
             return json.dumps(clean(str(value), limit=60), ensure_ascii=False)

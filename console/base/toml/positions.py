@@ -23,7 +23,7 @@ class Entry(Immutable):
 
     path: KeyPath
     parent: KeyPath | None
-    """The header below which it is written, or the value in whose brackets it is. None: it is a header."""
+    """The path of the header below which it is written, or of the value in whose brackets it is; None for a header."""
     start: int
     value_start: int
     end: int
@@ -37,7 +37,7 @@ class Entry(Immutable):
 
 
 def list_entries(text: str) -> list[Entry]:
-    """In the order in which they end."""
+    """Return all entries of a TOML text, in the order in which they end."""
     return list(_Scanner(text).scan())
 
 
@@ -72,7 +72,10 @@ class _Scanner:
         return Entry(path, None, start, start, self._position)
 
     def _read_entry(self, parent: KeyPath, index: int | None = None) -> Iterator[Entry]:
-        """An item of a list has an index instead of a key."""
+        """Yield the entries inside the next value, and then its own.
+
+        An item of a list has an index instead of a key.
+        """
         start = self._position
         path = (*parent, *self._read_keys()) if index is None else (*parent, index)
         opening = self._skip_gap()
@@ -101,7 +104,7 @@ class _Scanner:
         return keys
 
     def _skip_gap(self) -> str:
-        """Return the next character; empty at the end."""
+        """Skip spaces, separators and comments. Return the next character, or an empty text at the end."""
         self._read(GAP_PATTERN)
         return self._text[self._position : self._position + 1]
 

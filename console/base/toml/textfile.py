@@ -7,20 +7,20 @@ import tomli
 
 MAX_FILE_BYTES = 1024 * 1024
 MAX_NESTING_DEPTH = 20
-"""Tables and lists within each other; the deepest setting of this console has 6."""
+"""How deep tables and lists may be nested; the deepest setting of this console has 6 levels."""
 NESTING_TOO_DEEP_MESSAGE = f"tables and lists are nested more than {MAX_NESTING_DEPTH} deep: remove brackets or dots"
 MAX_BRACKETS_AND_DOTS = 100_000
-"""Opening brackets and dots in a file: each may begin a table, for which the parser needs about 1 KiB."""
+"""The limit for opening brackets and dots in a file. Each may begin a table, for which the parser needs about 1 KiB."""
 DEEPLY_NESTED_KEY_PATTERN = re.compile(rf"\.(?:[\w \t-]+\.){{{MAX_NESTING_DEPTH - 1}}}")
-"""The parser's time and memory for a dotted key grow with the square of its parts."""
+"""A dotted key with too many parts. The parser's time and memory grow with the square of their number."""
 MAX_TOKEN_LENGTH = 10_000
-"""The parser needs far more memory for a number than its digits do."""
+"""The longest number or key. The parser needs far more memory for a number than its digits do."""
 LONG_TOKEN_PATTERN = re.compile(rf"\b\w{{{MAX_TOKEN_LENGTH + 1}}}")
 ESCAPE_PATTERN = re.compile(r'\\[\\"]')
 STRING_OR_COMMENT_PATTERN = re.compile(
     r"""(?s)"{3}.*?(?:"{3,5}|\Z)|'{3}.*?(?:'{3,5}|\Z)|"[^"\n]*"?|'[^'\n]*'?|#[^\n]*"""
 )
-"""For a text whose escapes were removed."""
+"""A string or a comment, in a text whose escapes were removed."""
 NO_BREAK_SPACES = "\u00a0\u2007\u202f"
 """Spaces that look like any other."""
 REPLACEMENT_HINT_BY_CHARACTER = {
@@ -72,7 +72,7 @@ def parse_toml(text: str) -> dict[str, Any]:
 
 
 def _check_structure(text: str) -> None:
-    """Raises TextError for a text that would need too much time or memory to parse."""
+    """Raise TextError for a text that would need too much time or memory to parse."""
     lines = text.split("\n")
     has_simple_lines = all(len(line) <= MAX_TOKEN_LENGTH and line.count(".") < MAX_NESTING_DEPTH for line in lines)
     if has_simple_lines and sum(map(text.count, "[{.")) <= MAX_BRACKETS_AND_DOTS:
@@ -98,14 +98,17 @@ def _make_encoding_error(valid_start: bytes) -> TextError:
 
 
 def _make_hint(text: str, error: str) -> str:
-    """The character to replace in the line that an error names: it looks right, so its column alone does not help."""
+    """Return a hint about a character to replace in the line that an error names, or an empty text.
+
+    Such a character looks right, so its column alone does not help.
+    """
     match = re.search(r"at line (\d+)", error)
     hint = suggest_replacement(text.split("\n")[int(match[1]) - 1]) if match else ""
     return f"; {hint}" if hint else ""
 
 
 def suggest_replacement(text: str) -> str:
-    """What to replace in a text with a character that word processors and web pages put there; empty: none has one."""
+    """Say how to replace a character that word processors and web pages put into text; empty if the text has none."""
     return next(
         (f"replace {hint.format(char)}" for char, hint in REPLACEMENT_HINT_BY_CHARACTER.items() if char in text), ""
     )

@@ -6,16 +6,20 @@ from console.base.values.caveat import Caveat, CaveatCode
 
 
 class Abridged(Caveat):
-    """The full text, which is stored, hashed and printed for scripts. Ordinary strings are always shown in full.
+    """A text of a plan that also carries a shorter wording. Ordinary strings are always shown in full.
 
-    It has a code only if it names an exception.
+    The string itself is the full text, which is stored, hashed and printed for scripts. It has a code only if it names
+    an exception to what the plan promises.
     """
 
     __slots__ = ("label", "short")
     short: str
-    """Empty: it is background, and only among the details. Never empty for a loss, a risk or a missing check."""
+    """The wording for the short form of a plan; empty for background, which is only shown among the details.
+
+    It is never empty for a loss, a risk or a missing check.
+    """
     label: str
-    """Set for a note that is shown among the figures of the impact, such as `Primary`."""
+    """The label, such as `Primary`, of a note that is shown among the figures of the impact; empty for other texts."""
 
     def __new__(cls, text: str, short: str = "", *, label: str = "", code: CaveatCode | None = None) -> Self:
         abridged = super().__new__(cls, text, code)

@@ -9,7 +9,7 @@ from console.base.values.text import parse_digits
 ResolvedHosts = Mapping[str, frozenset[str]]
 """The IP addresses of each host name, resolved here; names that were not resolved are missing."""
 HOST_CACHE_SIZE = 50_000
-"""The same hosts occur in every snapshot."""
+"""How many hosts are cached; the same ones occur in every snapshot."""
 LOCALHOST_IPS: ResolvedHosts = {"localhost": frozenset({"127.0.0.1", "::1"})}
 USUAL_LOOPBACK_IPS = ("127.0.0.1", "127.0.1.1")
 
@@ -23,7 +23,7 @@ def split(address: str) -> tuple[str, int | None]:
 
 
 def join_address(host: str, port: int | None) -> str:
-    """The reverse of `split`."""
+    """Return `host`, `host:port` or `[ipv6]:port`: the reverse of `split`."""
     if port is None:
         return host
     return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
@@ -31,7 +31,7 @@ def join_address(host: str, port: int | None) -> str:
 
 @lru_cache(maxsize=HOST_CACHE_SIZE)
 def normalize_host(host: str) -> str:
-    """Lower case, without brackets and trailing dot; an IP address in its shortest form."""
+    """Return the canonical host: lower case, without brackets and trailing dot, an IP address in its shortest form."""
     host = host.strip("[]").rstrip(".").lower()
     try:
         ip = ip_address(host)
@@ -56,12 +56,12 @@ def is_loopback(host: str) -> bool:
 
 
 def is_simulated_host(host: str) -> bool:
-    """At an unusual loopback address, such as 127.12.34.1, a test cluster simulates a host of its own."""
+    """Whether this is an unusual loopback address, such as 127.12.34.1, at which a test cluster simulates a host."""
     return host.startswith("127.") and host not in USUAL_LOOPBACK_IPS
 
 
 def get_dns_domain(host: str) -> str:
-    """`example.org` for `db1.example.org`; empty for a short name and an IP address."""
+    """Return `example.org` for `db1.example.org`, and an empty text for a short name or an IP address."""
     return "" if is_ip(host) else normalize_host(host).partition(".")[2]
 
 

@@ -19,11 +19,11 @@ BYTES_PER_UNIT = {
     **dict.fromkeys(("g", "gi", "gib"), 2**30),
     **dict.fromkeys(("t", "ti", "tib"), 2**40),
 }
-"""`8G` is 8 GiB, as in systemd, Docker and Java; `8GB` is decimal."""
+"""The size of each unit. `8G` is 8 GiB, as in systemd, Docker and Java; `8GB` is decimal."""
 BINARY_UNITS = ((2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"))
 SIZE_PATTERN = re.compile(rf"({NUMBER_PATTERN})\s*([a-z]*)")
 MIN_UNITLESS_BYTES = 2**20
-"""A smaller number without a unit is not meant as bytes."""
+"""The smallest amount that may be typed without a unit; a smaller number is not meant as bytes."""
 SIZE_FORMAT_HINT = "an amount with its unit such as 512MiB or 8GiB"
 
 
@@ -31,7 +31,7 @@ class ByteSize(int):
     """Whole bytes, from a number or a text such as `8GiB`."""
 
     def __new__(cls, text: str | int | float) -> Self:
-        """Raises ValueError if the text is not an amount."""
+        """Parse an amount of bytes. Raises ValueError if the text is not one."""
         if isinstance(text, float) and not math.isfinite(text):
             raise ValueError(text)
         if isinstance(text, int | float):
@@ -66,20 +66,20 @@ def format_exact_bytes(size_bytes: int) -> str:
 
 
 def format_bytes(size_bytes: int) -> str:
-    """Rounded, in the largest binary unit: `8 GiB`, `1.5 GiB`, `512 MiB`."""
+    """Return a rounded amount in the largest binary unit: `8 GiB`, `1.5 GiB`, `512 MiB`."""
     size, unit = choose_unit(size_bytes)
     return f"{size_bytes / size:.2f}".rstrip("0").rstrip(".") + f" {unit}"
 
 
 def format_short_bytes(size_bytes: int) -> str:
-    """With three digits where that is possible, so that it fits a narrow column: `23.5 GiB`, `126 GiB`, `1000 MiB`."""
+    """Return an amount for a narrow column, with three digits if possible: `23.5 GiB`, `126 GiB`, `1000 MiB`."""
     size, unit = choose_unit(size_bytes)
     decimals = max(0, 3 - len(str(size_bytes // size)))
     return f"{round(size_bytes / size, decimals):g} {unit}"
 
 
 def format_data_size(size_bytes: int) -> str:
-    """With one decimal place, unless it is bytes: `10.0 GiB`, `724 bytes`."""
+    """Return an amount with one decimal place, unless its unit is bytes: `10.0 GiB`, `724 bytes`."""
     size, unit = choose_unit(size_bytes)
     return f"{size_bytes} {unit}" if size == 1 else f"{size_bytes / size:.1f} {unit}"
 

@@ -12,7 +12,7 @@ class CaveatCode(Enum):
     UNTESTED_FILE = auto()
     """Clients may meet a fault in the files of a load balancer that no test has found."""
     UNPROVED_START = auto()
-    """It only checks that the service runs, and not that the node answers."""
+    """The plan only checks that the service runs, and not that the node answers."""
 
 
 class Caveat(str):

@@ -21,7 +21,7 @@ class Duration(float):
     """Seconds, from a number or a text such as `2h30m`."""
 
     def __new__(cls, text: str | int | float) -> Self:
-        """Raises ValueError if the text is not a duration."""
+        """Parse a duration. Raises ValueError if the text is not one."""
         if isinstance(text, int | float):
             return super().__new__(cls, text)
         typed = text.strip().lower()
@@ -56,14 +56,17 @@ def format_duration(seconds: float) -> str:
 
 
 def format_measured_duration(seconds: float, *, is_exact: bool = False) -> str:
-    """`11 s`, `2 min 5 s`, `3 h`; with tenths of a second if it is exact or very short."""
+    """Format a measured time: `11 s`, `2 min 5 s`, `3 h`.
+
+    It has tenths of a second below 2 s, and with `is_exact` below 2 min.
+    """
     if seconds < (120 if is_exact else 2):
         return f"{seconds:.1f} s"
     return format_duration(round(seconds)) if 120 <= seconds < 7200 else format_rounded_duration(seconds)
 
 
 def format_short_duration(seconds: float) -> str:
-    """For what usually takes less than a second: `40 ms`, `1.5 s`, `42 s`, `5 min`."""
+    """Format a time that is usually less than a second: `40 ms`, `1.5 s`, `42 s`, `5 min`."""
     if seconds < 1:
         return f"{seconds * 1000:.0f} ms"
     return f"{seconds:.1f} s" if seconds < 10 else format_rounded_duration(seconds)

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from functools import wraps
 
 CACHE_SIZE = 4
-"""Results of each function; a plan compares a few snapshots at a time."""
+"""How many results of each function are kept; a plan compares a few snapshots at a time."""
 
 
 def cache_by_identity[**FunctionParams, ResultT](

@@ -33,6 +33,7 @@ class Immutable(msgspec.Struct, frozen=True):
 
 
 def get_field_types(kind: type[Immutable]) -> dict[str, Any]:
+    """Return the type of each field by name, without the mark `Uncompared`."""
     return {
         name: hint.__origin__ if _is_uncompared(hint) else hint for name, hint in _collect_annotations(kind).items()
     }

@@ -15,12 +15,12 @@ def format_heading(level: int, text: str) -> str:
 
 
 def format_list(items: Iterable[str]) -> str:
-    """The items are Markdown already."""
+    """Return a bulleted list. The items are not escaped, because they are Markdown already."""
     return "\n".join(f"- {item}" for item in items)
 
 
 def format_table(titles: Sequence[str], rows: Iterable[Sequence[str]], right_aligned: Collection[str] = ()) -> str:
-    """The cells are Markdown already."""
+    """Return a table. The cells are not escaped, because they are Markdown already."""
     head, *body = (f"| {' | '.join(row)} |" for row in (titles, *rows))
     rule = "|" + "".join("---:|" if title in right_aligned else "---|" for title in titles)
     return "\n".join([head, rule, *body])

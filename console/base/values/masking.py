@@ -14,15 +14,21 @@ PASSWORD_PATTERN = re.compile(
     | (authorization:[ ]?(?:bearer|basic)[ ]) \S+
     """
 )
-"""In each form, one group has the text before the password."""
+"""A password in a URI, after a name such as `token`, or in an authorization header.
+
+In each of these forms, one group has the text before the password.
+"""
 PASSWORD_MARKS = ("@", "=", "'", '"', "ion:", "ION:")
-"""Each form contains one of them, and most texts contain none."""
+"""A quick test before PASSWORD_PATTERN: each match contains one of these marks, and most texts contain none."""
 SECRET_PARAMETER_PATTERN = re.compile(
     r"""(?i)(?<=[?&])([\w.-]{0,40}(?:token|secret|password|passwd|key|auth|signature))=([^&\s"'`]+)"""
 )
 """The name and the value of a parameter whose name marks a secret."""
 MIN_SECRET_LENGTH = 12
-"""A shorter value may also be a name in the cluster, which must stay readable in a stored plan."""
+"""The shortest secret of a URL that is hidden wherever it occurs.
+
+A shorter value may also be a name in the cluster, which must stay readable in a stored plan.
+"""
 SECRET_SETTING_PATTERN = re.compile(
     r"""(?im)((?<![\w-])["']?[\w-]*(?:password|passwd|secret|token|authorization|cookie|api[_-]?key)"""
     r"""["']?[ \t]*[:=][ \t]*)"""
@@ -59,7 +65,7 @@ def mask_passwords(text: str) -> str:
 
 
 def _mask_match(found: re.Match[str]) -> str:
-    """Quotes stay, so that JSON remains valid."""
+    """Return a match of PASSWORD_PATTERN with `***` for its password. Quotes stay, so that JSON remains valid."""
     before = next(filter(None, found.groups()))
     first = found.group()[len(before)]
     quotation_mark = first if first in "\"'" else ""

@@ -11,7 +11,10 @@ from msgspec.structs import asdict, replace
 def map_texts(
     value: Any, convert: Callable[[str], str], convert_struct: Callable[[Any], Any] = lambda struct: struct
 ) -> Any:
-    """The same value with each free text converted, and each struct before its fields; names of states stay."""
+    """Return a copy of a nested value in which `convert` has been applied to each text, except to enum members.
+
+    `convert_struct` is applied to each struct before its fields are converted.
+    """
     match value:
         case str() if not isinstance(value, Enum):
             return convert(value)

@@ -8,7 +8,7 @@ THOUSANDS_PATTERN = re.compile(r"[1-9]\d{0,2},\d{3}")
 
 
 def parse_number(text: str) -> float:
-    """`8.5` or `8,5`. Raises ValueError; also for `8,500`, which can be 8500 or 8.5."""
+    """Parse `8.5` or `8,5`. Raises ValueError, also for `8,500`, which can mean 8500 or 8.5."""
     if THOUSANDS_PATTERN.fullmatch(text.strip()):
         raise ValueError(text)
     return float(text.replace(",", "."))

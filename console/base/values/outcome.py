@@ -15,21 +15,24 @@ class Outcome(StrEnum):
     PARTIAL = "partial"
     """Stopped between two steps or stages; the completed ones remain and were verified."""
     ROLLED_BACK = "rolled back"
-    """At the request of an operator."""
+    """Rolled back at the request of an operator."""
     INCOMPLETE = "incomplete"
     """A runbook has reached its end, but the operator has skipped a change or a manual task."""
     CLOSED = "closed"
     TAKEN_OVER = "taken over"
-    """It continues in the journal of another operator."""
+    """The run continues in the journal of another operator."""
     RUNNING = ""
     INTERRUPTED = "interrupted"
     RECORDED = "recorded"
-    """Of a record outside a run, as is CORRUPT."""
+    """Shown for a record that belongs to no run. CORRUPT is also the outcome of a record, and not of a run."""
     CORRUPT = "CORRUPT"
 
     @classmethod
     def _missing_(cls, value: object) -> Outcome:
-        """Keep the word of a newer version: it is shown as it is, and equals none of the above."""
+        """Make an outcome for a word that a newer version has stored.
+
+        It is shown as it is, and equals none of the above.
+        """
         outcome = str.__new__(cls, value)
         outcome._value_ = str(value)
         outcome._name_ = outcome._value_
@@ -37,10 +40,10 @@ class Outcome(StrEnum):
 
     @property
     def is_completed(self) -> bool:
-        """All its steps have run, or all their rollbacks."""
+        """Whether all steps of the run were executed, or all their rollbacks."""
         return self in (Outcome.DONE, Outcome.ROLLED_BACK)
 
     @property
     def is_final(self) -> bool:
-        """A run that has begun and has this outcome cannot be resumed, rolled back or closed."""
+        """Whether a run that has begun and has this outcome can no longer be resumed, rolled back or closed."""
         return self.is_completed or self in (Outcome.FAILED, Outcome.INCOMPLETE, Outcome.CLOSED, Outcome.TAKEN_OVER)

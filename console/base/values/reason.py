@@ -37,13 +37,19 @@ class ReasonCode(StrEnum):
 
 
 CONNECTION_FAILURES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)
-"""No program has answered, not even with an error."""
+"""The failures in which no program has answered, not even with an error."""
 PASSING_CAUSES = (ReasonCode.NOT_READ, ReasonCode.OUTDATED, ReasonCode.NO_ANSWER)
-"""Why a read may still succeed. A refusal, such as without a Primary or a privilege, is not waited for."""
+"""The failures after which the next read may succeed.
+
+A refusal, such as without a Primary or a privilege, is not waited for.
+"""
 TUNNEL_FAILURES = (ReasonCode.TUNNEL_LOST, ReasonCode.FORWARDING_FORBIDDEN)
 """The failures that say nothing about the service behind the tunnel."""
 STORED_PART_MARK = "\x1f"
-"""Comes before each part of a stored reason. No text of a snapshot has it, because control characters are escaped."""
+"""The character before each part of a stored reason.
+
+No text of a snapshot has it, because control characters are escaped.
+"""
 
 
 class Reason(str):
@@ -57,7 +63,7 @@ class Reason(str):
     def __new__(
         cls, problem: str, code: ReasonCode = ReasonCode.OTHER, *, fix: str = "", separator: str = "; "
     ) -> Self:
-        """The message is the problem, followed by the fix if there is one."""
+        """Make the message from the problem, followed by the fix if there is one."""
         reason = super().__new__(cls, f"{problem}{separator}{fix}" if fix else problem)
         reason.code = code
         reason.problem = problem
@@ -83,7 +89,10 @@ def describe_timeout(timeout_s: float) -> Reason:
 
 
 def to_stored_text(text: str) -> str:
-    """A plain string, from which `from_stored_text` makes the same reason again. For the `enc_hook` of msgspec."""
+    """Return a plain string, from which `from_stored_text` makes the same reason again.
+
+    This is an `enc_hook` for msgspec.
+    """
     if not isinstance(text, Reason):
         return str.__str__(text)
     return STORED_PART_MARK.join(("", text.code, text.problem, text.separator, text.fix))
@@ -125,7 +134,10 @@ _PHRASES_BY_CODE = {
     ReasonCode.HTTP_NOT_FOUND: ("HTTP 404",),
     ReasonCode.HTTP_CLIENT_ERROR: ("HTTP 4",),
 }
-"""The first match counts. Do not add phrases for messages of this project: give those a code."""
+"""The phrases from which `classify` guesses a code; the first match counts.
+
+Do not add phrases for messages of this project: give those a code.
+"""
 
 
 @lru_cache(maxsize=256)

@@ -7,7 +7,7 @@ FUZZY_SEARCH_PREFIX = "-f "
 
 
 def make_matcher(query: str) -> Callable[[str], bool]:
-    """Whether a row's text is shown; case counts only if the filter contains capitals.
+    """Return a test of whether the filter shows a row with a given text. Case counts only if the filter has capitals.
 
     An invalid regular expression is searched for as plain text; `find_pattern_error` gives the reason.
     """

@@ -18,12 +18,12 @@ from console.base.values.reason import Reason, ReasonCode
 
 MAX_TEXT_LENGTH = 200
 MAX_GRANT_TEXT_LENGTH = 500
-"""For a text that ends with the command that grants a missing role: a part of that command is of no use."""
+"""The limit for a text that ends with the command that grants a missing role: a part of that command is of no use."""
 MAX_QUOTED_LENGTH = 80
-"""For what a person has typed, when an error repeats it."""
+"""The limit for a text that a person has typed, when an error repeats it."""
 MAX_DIGITS = 18
+"""The most digits that `parse_digits` accepts, because Python refuses to convert very long numbers."""
 MAX_LISTED_NAMES = 4
-"""Python refuses to convert very long numbers."""
 
 # Letters and marks by category, but invisible: str.isprintable accepts them.
 _INVISIBLE_CHARS = re.compile(
@@ -42,7 +42,7 @@ def clean(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
 
 
 def shorten_middle(text: str, limit: int) -> str:
-    """At most `limit` characters, with the beginning and the end: programs often put the reason of an error last."""
+    """Cut the middle out of a text, to at most `limit` characters. Programs often put the reason of an error last."""
     if len(text) <= limit:
         return text
     kept = max(0, limit - 1)
@@ -62,18 +62,18 @@ def parse_digits(text: str) -> int | None:
 
 
 def format_name_suggestion(typed: str, names: Iterable[str]) -> str:
-    """`did you mean 'drain'? ` with the nearest name; empty if none is near."""
+    """Return `did you mean 'drain'? ` with the nearest name, or an empty text if none is near."""
     nearest = get_close_matches(typed, list(names), n=1)
     return f"did you mean '{nearest[0]}'? " if nearest else ""
 
 
 def pluralize(number: int, singular: str, plural: str = "") -> str:
-    """`1 member`, `2 members`; give `plural` if it is irregular."""
+    """Return a number with its noun: `1 member`, `2 members`. Give `plural` if it is irregular."""
     return f"{number} {inflect(number, singular, plural or f'{singular}s')}"
 
 
 def format_count_with_verb(number: int) -> str:
-    """`1 is`, `2 are`."""
+    """Return a number with its verb: `1 is`, `2 are`."""
     return pluralize(number, "is", "are")
 
 
@@ -108,6 +108,7 @@ def _sanitize(value: Any) -> Any:
 
 @cache
 def _choose_sanitizer(kind: type) -> Callable[[Any], Any]:
+    """Return the function that sanitizes values of this type."""
     if issubclass(kind, Enum):
         return _keep
     if issubclass(kind, str):
@@ -146,6 +147,7 @@ def _sanitize_tuple(values: tuple[Any, ...]) -> tuple[Any, ...]:
 def _sanitize_fields(
     get_texts: Callable[[Any], Iterable[str]], texts: tuple[str, ...], others: tuple[str, ...], limit: int, value: Any
 ) -> Any:
+    """Return an Immutable with safe fields. `texts` names its string fields, and `others` those that may hold texts."""
     try:  # all texts together: there may be thousands of values, and nearly all texts are safe
         safe = _is_safe("".join(get_texts(value)))
     except TypeError:  # a plugin gave something else than a text
@@ -164,7 +166,7 @@ def _sanitize_field(value: Any, limit: int) -> Any:
 
 
 def _make_getter(names: tuple[str, ...]) -> Callable[[Any], Iterable[str]]:
-    """Reads several fields at once; `attrgetter` returns no tuple for fewer than two."""
+    """Return a function that reads these fields at once. `attrgetter` alone returns no tuple for fewer than two."""
     return attrgetter(*names) if len(names) > 1 else lambda value: [getattr(value, name) for name in names]
 
 

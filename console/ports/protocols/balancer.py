@@ -179,15 +179,15 @@ class OfferedCertificate(Immutable, kw_only=True):
     """Address and port, as the configuration has them."""
     path: str = ""
     chain: tuple[bytes, ...] = ()
-    """In DER format, the server's own first; empty if the handshake would be rejected."""
+    """The certificates in DER format, the server's own first; empty if the handshake would be rejected."""
     public_key: bytes = b""
-    """That of the private key, in DER format; empty if it is unknown, and the key is then "not checked"."""
+    """The public part of the private key, in DER format; empty if it is unknown, and the key is then "not checked"."""
     key_path: str = ""
     """The file of the private key; empty if it is unknown."""
     key_problem: str = ""
     """Why `public_key` is unknown."""
     is_fallback: bool = False
-    """Clients prefer a certificate with another type of key, so a defect of this one is only a warning."""
+    """Whether clients prefer a certificate with another type of key. A defect of this one is then only a warning."""
 
 
 @runtime_checkable

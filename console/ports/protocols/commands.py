@@ -25,15 +25,21 @@ class Command(Immutable, kw_only=True):
     id: str
     """Random hex digits, under which its machine keeps the result."""
     node: str
-    """Empty: the console's machine."""
+    """The node on which it runs; empty for the console's machine."""
     argv: tuple[str, ...]
     user: str
-    """Empty: the operator's login, without sudo."""
+    """The user as whom it runs; empty for the operator's login, without sudo."""
     timeout_s: float
     folder: Uncompared[str] = ""
-    """Where it starts; empty: where a login does. The hash of a plan has it through the text of the command."""
+    """The folder in which it starts; empty for the one in which a login starts.
+
+    It is not compared, because the hash of a plan already has it through the text of the command.
+    """
     installs_packages: Uncompared[bool] = False
-    """It waits for the package manager's lock, and cannot start the stopped units of the cluster."""
+    """Whether it installs packages.
+
+    It then waits for the package manager's lock, and cannot start the stopped units of the cluster.
+    """
 
     @property
     def is_download(self) -> bool:
@@ -44,15 +50,21 @@ class CommandPort(Protocol):
     """Runs commands with the operator's own rights. An empty `node` means the console's machine."""
 
     async def inspect_host(self, node: str) -> CommandHost:
-        """Raises Refused if the host does not answer."""
+        """Return what a plan must know of the host on which a command runs. Raises Refused if it does not answer."""
 
     async def start(self, command: Command) -> None:
-        """Start it, unless one with its ID was started before, and do not wait for it. Raises Refused or Unclear."""
+        """Start a command, unless one with its ID was started before, and do not wait for it.
+
+        Raises Refused or Unclear.
+        """
 
     def format_command(self, command: Command) -> str: ...
 
     async def read_state(self, node: str, command_id: str) -> tuple[CommandState, str]:
-        """Return its state, and the unmasked end of its output. Raises Refused if the host does not answer."""
+        """Return the state of a command, and the unmasked end of its output.
+
+        Raises Refused if the host does not answer.
+        """
 
     async def read_packages(self, node: str) -> frozenset[str]:
         """Return the installed packages, each as `name version`. Raises Refused."""
@@ -64,4 +76,7 @@ class CommandPort(Protocol):
         """Test that no tool of the system asks for a reboot; None if it has no such tool. Raises Refused."""
 
     async def remove_record(self, command: Command) -> None:
-        """Delete its result and its output from its machine. Raises Refused, also while it runs, or Unclear."""
+        """Delete the result and the output of a command from its machine.
+
+        Raises Refused, also while it runs, or Unclear.
+        """

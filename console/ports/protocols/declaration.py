@@ -11,16 +11,16 @@ class Capability(Immutable):
     """One thing that only some plugins of a port can do."""
 
     name: str
-    """As `plugins list` shows it; also the key in `Backend.unsupported`."""
+    """The name that `plugins list` shows; also the key in `Backend.unsupported`."""
     ports: tuple[str, ...]
     action_description: str
-    """Completes "Cannot …" in a refusal."""
+    """The words that complete "Cannot …" in a refusal."""
     unsupported_reason_field: str
     """The field of `Backend` in which a plugin may also give a reason; new capabilities have none."""
 
 
 CAPABILITIES: dict[type, Capability] = {}
-"""By protocol."""
+"""All registered capabilities, by protocol."""
 
 
 def register_capability[ProtocolT](

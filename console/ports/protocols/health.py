@@ -46,13 +46,13 @@ class ProbeReply(Immutable, kw_only=True):
     status: int | None = None
     """The HTTP status of the answer."""
     is_inconclusive: bool = False
-    """A refusal that may be normal, such as 401; it is a failure only if the probe has succeeded before."""
+    """Whether it is a refusal that may be normal, such as 401. That fails only a probe that has succeeded before."""
     page_title: str = ""
-    """Of an error page, if it says more than the status."""
+    """The title of an error page, if it says more than the status."""
     retry_after: str = ""
     """The header `Retry-After`."""
     is_static_file: bool = False
-    """The answer seems to be a file, which a web server also sends while the application is down."""
+    """Whether the answer seems to be a file, which a web server also sends while the application is down."""
     setup_fix: str = ""
     """The setting that the probe lacks to verify the certificate. It is the cause if the probe has never done that."""
 

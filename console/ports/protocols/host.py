@@ -87,25 +87,25 @@ class Route(Immutable, kw_only=True):
     """The SSH connection to a host."""
 
     host: str
-    """The name that its shell goes by."""
+    """The name of the host, as `Shells.on` takes it."""
     address: str
     port: int
     user: str
     jumps: tuple[str, ...] = ()
     """The hosts that it is reached through, the nearest to us first; each a name that `on` takes too."""
     has_proxy: bool = False
-    """A program makes the connection, so this machine may be unable to resolve or reach the address."""
+    """Whether a program makes the connection, so that this machine may be unable to resolve or reach the address."""
 
 
 class HostKey(Immutable, kw_only=True):
     """The key by which a host proves that it is itself."""
 
     host: str
-    """The name that its shell goes by."""
+    """The name of the host, as `Shells.on` takes it."""
     kind: str
-    """E.g. `ssh-ed25519`."""
+    """The type of the key, such as `ssh-ed25519`."""
     fingerprint: str
-    """E.g. `SHA256:…`."""
+    """The fingerprint, such as `SHA256:…`."""
     public: str
     """The whole key, as it is written down."""
     trust: Literal["known", "unknown", "changed"]

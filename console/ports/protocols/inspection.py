@@ -71,7 +71,7 @@ class LogRecord(Immutable, kw_only=True):
     """One record of a log, as its plugin explains it."""
 
     at: datetime
-    """In UTC."""
+    """The time of the record, in UTC."""
     level: Level
     component: str = ""
     """The part of the program that wrote it."""
@@ -94,7 +94,7 @@ class LogRequest(Immutable, kw_only=True):
 
     node: str
     period_s: float
-    """How old they may be."""
+    """How old the entries may be."""
     problems_only: bool = False
     positions: Mapping[str, str] = {}
     """By location, where the previous read has ended; only later entries are wanted."""
@@ -107,10 +107,10 @@ class LogRequest(Immutable, kw_only=True):
     neighbours: frozenset[str] = frozenset()
     """The other nodes that are known to be on its machine. Their logs are not wanted."""
     services: Mapping[str, TellsLog] = {}
-    """Those of the node, by name; the name of a single one is empty."""
+    """The services of the node, by name; the name of a single one is empty."""
     explainers: Sequence[ExplainsLog] = ()
     replica_set: object = None
-    """Its plugin, which may find the logs of members."""
+    """The plugin of the replica set, which may find the logs of members."""
 
 
 @runtime_checkable

@@ -23,19 +23,19 @@ class CopiedRecord(Immutable, kw_only=True):
     seq: int
     at: datetime
     kind: str
-    """E.g. `step.intent`."""
+    """The kind of record, such as `step.intent`."""
     cluster: str
     target: str
     """What it is about; may be empty."""
     hash: str
-    """Of the chain, in hex."""
+    """Its hash in the chain of records, in hex."""
     prev: str
     body: str
     """Its canonical JSON: the bytes that the hash is made of, secrets already hidden."""
 
     @property
     def id(self) -> str:
-        """The same for the same record however often it is sent."""
+        """An ID that is the same for the same record, however often it is sent."""
         return f"{self.journal_id}:{self.seq}"
 
 

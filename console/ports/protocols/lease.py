@@ -19,10 +19,10 @@ class Claim(Immutable, kw_only=True):
     """The user and the host: `ann@bastion1`."""
     run: str
     rid: str
-    """Unique to this request: it identifies the request after a lost answer."""
+    """An ID that is unique to this request, and identifies it after a lost answer."""
     says: str
     activity: Activity | None = None
-    """To be returned in `Lease.activity` while this request holds the lease."""
+    """What `Lease.activity` returns while this request holds the lease."""
     reason: str
     ttl_s: float
     takes_over: Sequence[str] = ()
@@ -44,9 +44,9 @@ class LeaseState(Immutable, kw_only=True):
 
     fence: int
     rid: str
-    """Of the request that was granted last."""
+    """The ID of the request that was granted last."""
     holder: Holder | None
-    """None: released or expired."""
+    """The present holder; None if the lease was released or has expired."""
     left_s: float
     activity: Activity | None = None
     before: Holder | None = None
@@ -131,7 +131,7 @@ class SharedDocument(Immutable, kw_only=True):
     """Counts the writes, from 1."""
     summary: str
     content: bytes | None = None
-    """None: not read, or not to be changed."""
+    """The content; None if it was not read, or is not to be changed."""
     age_s: float = 0.0
     """Seconds since it was written, by the clock of the store."""
 

@@ -14,7 +14,10 @@ class NewBalancer(Immutable, kw_only=True):
     name: str
     shell: Shell
     peer_shells: Mapping[str, Shell]
-    """By name, the load balancers beside which it will run. The plugin that is asked belongs to one of them."""
+    """The shells of the load balancers beside which it will run, by name.
+
+    The plugin that is asked belongs to one of them.
+    """
     virtual_addresses: tuple[str, ...] = ()
     server_names: tuple[str, ...] = ()
     """The names that the peers' backends have for the application servers of other machines."""

@@ -112,9 +112,9 @@ class NodeProcess(Immutable, kw_only=True):
     pid: int | None = None
     """As the process reports it, so inside its container; None if it does not answer, or reports none."""
     program_pattern: str = ""
-    """With `pid`: an extended regular expression for the name of its program."""
+    """An extended regular expression for the name of its program; it is used together with `pid`."""
     hostname: str = ""
-    """As the process reports it; empty if it reports none."""
+    """The host name that the process reports; empty if it reports none."""
     ports: frozenset[int] = frozenset()
     """The ports at which the node is used; filled in by the console."""
     neighbour_by_port: Mapping[int, str] = field(default_factory=dict)

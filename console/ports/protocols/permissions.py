@@ -30,7 +30,7 @@ class ScriptStep(Immutable, kw_only=True):
     """Shell files with functions that several steps use. The script has each of them once."""
     arguments: tuple[str, ...] = ()
     reads_text: bool = False
-    """The functions get the texts of the permissions as their input, and the notes as comments."""
+    """Whether the functions get the texts of the permissions as their input, and the notes as comments."""
 
 
 class ScriptFile(Immutable, kw_only=True):
@@ -48,7 +48,7 @@ class Permission(Immutable, kw_only=True):
     """Text that grants permissions, and where to enter it."""
 
     where: str
-    """For example `sudoers on db1`."""
+    """Where the text is entered, for example `sudoers on db1`."""
     text: str = ""
     note: str = ""
     """What else the reader needs to know."""
@@ -57,7 +57,7 @@ class Permission(Immutable, kw_only=True):
     comment: str = "#"
     """What begins a comment there, so that everything can be pasted."""
     unix_group_template: str = ""
-    """The same for all users of a Unix group, with `{group}` for its name; empty: `text` names no user."""
+    """The same text for all users of a Unix group, with `{group}` for its name; empty if `text` names no user."""
     warning: str = ""
     """A permission that is installed there and allows more than it should, and why."""
     warning_fix: str = ""
@@ -71,7 +71,7 @@ class Permission(Immutable, kw_only=True):
     user: str = ""
     """The user who logs in to that host; a host gets a script only if one of its steps has a user."""
     is_opt_in: bool = False
-    """The script has its text only as a comment, because it allows far more than most teams need."""
+    """Whether the script has its text only as a comment, because it allows far more than most teams need."""
     script: ScriptFile | None = None
 
 

@@ -56,27 +56,27 @@ class HostBoot(Protocol):
         """Return a text that changes with these files, and with those that decide how the node starts."""
 
     async def has_hidden_files(self, paths: Sequence[str]) -> bool:
-        """Whether one of the files of that stamp can change unseen, because its folder is closed to this user."""
+        """Whether a file of `read_file_stamp` can change unseen, because its folder is closed to this user."""
 
 
 @runtime_checkable
 class InspectsServiceBoot(Protocol):
-    """A service."""
+    """A service whose next boot can be tested."""
 
     def make_service_boot(self) -> ServiceBoot: ...
 
 
 @runtime_checkable
 class InspectsHostBoot(Protocol):
-    """A plugin for the facts of hosts."""
+    """A plugin for the facts of hosts that can test their next boot."""
 
     def make_host_boot(self, node: str) -> HostBoot:
-        """For a node with a shell."""
+        """Return the tests for the host of a node, which must have a shell."""
 
 
 @runtime_checkable
 class JudgesKernels(Protocol):
-    """A replica set."""
+    """A replica set that knows on which kernels its members run."""
 
     def verify_kernel(self, version: str, kernel: str, working_kernel: str = "") -> Verification:
         """Test whether a member of this version runs on `kernel`, given that it runs on `working_kernel`."""
@@ -84,7 +84,7 @@ class JudgesKernels(Protocol):
 
 @runtime_checkable
 class ReadsInstalledVersion(Protocol):
-    """A replica set."""
+    """A replica set that can read which version is installed on the host of a member."""
 
     async def read_installed_version(self, node: str) -> str:
         """Return the version that a member would run at its next start. Raises Refused if that is unknown."""

@@ -142,9 +142,10 @@ class Right(Immutable, kw_only=True):
 
     what: str
     granted: bool | None
-    """None: no user is configured for it, or it is unknown."""
+    """Whether the right is granted; None if no user is configured for it, or if that is unknown."""
     says: str
     mend: str = ""
+    """How to grant the right."""
 
 
 @runtime_checkable

@@ -38,7 +38,7 @@ class SurveysHosts(Protocol):
         """Return settings for the plugin FLAG_PLUGIN, and what to do on this server so that a flag fails this path."""
 
     def check_flag_path(self, path: str) -> None:
-        """Raises ValueError if a flag cannot be used with this checked path."""
+        """Raise ValueError if a flag cannot be used with this checked path."""
 
     async def read_member_tls(self, shell: Shell, port: int) -> WrittenTls | None:
         """Return how the member with this port uses TLS; None if that is unknown."""

@@ -19,12 +19,12 @@ class WrittenCheck(Immutable, kw_only=True):
     """The health check of a server, as its load balancer does it."""
 
     path: str = ""
-    """Empty: it only connects."""
+    """The path that it requests; empty if it only connects."""
     host: str = ""
     """The Host header, and the name in the certificate."""
     tls: bool = False
     port: int | None = None
-    """None: that of the server."""
+    """The port that it checks; None for that of the server."""
     statuses: tuple[int | str, ...] = ()
     """The accepted status codes, and ranges such as `200-399`; empty: those that are usual."""
     text: str = ""
@@ -40,7 +40,7 @@ class WrittenServer(Immutable, kw_only=True):
 
     name: str
     address: str
-    """Without its port."""
+    """Its host, without the port."""
     port: int | None
     check: WrittenCheck = WrittenCheck()
     backends: tuple[str, ...] = ()
@@ -51,7 +51,7 @@ class WrittenFrontend(Immutable, kw_only=True):
     """One address at which a load balancer accepts HTTP requests."""
 
     address: str
-    """Without its port; empty or a wildcard such as `0.0.0.0`: every address of its host."""
+    """Its host, without the port. An empty text or a wildcard such as `0.0.0.0` means every address of its host."""
     port: int
     tls: bool = False
     host: str = ""
@@ -70,9 +70,9 @@ class WrittenBalancer(Immutable, kw_only=True):
     """What the operator has to do before it can be read or changed."""
     frontends: tuple[WrittenFrontend, ...] = ()
     check_notes: tuple[str, ...] = ()
-    """Those of the notes that are about parts of health checks which the plugin `http` lacks."""
+    """The `notes` that are about parts of health checks which the plugin `http` lacks."""
     notes_by_backend: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """Those of the notes that are about one backend."""
+    """The `notes` that are about one backend, by its name."""
     backends_setting: str = ""
     """The key in `settings` that lists the backends; empty: `init` cannot leave any out."""
     tcp_backends: tuple[str, ...] = ()
@@ -90,25 +90,25 @@ class WrittenBalancer(Immutable, kw_only=True):
     needs_access_logs: bool = False
     """The load balancer counts no answers, and its plugin has the setting `access_log` for the logs of the servers."""
     needs_sudo: bool = False
-    """Its table gets `sudo = true`."""
+    """Whether its table gets `sudo = true`."""
 
 
 class WrittenSet(Immutable, kw_only=True):
     """The contents of a replica set's address, and its members if it answers."""
 
     uri: str
-    """Without user and password."""
+    """The URI, without user and password."""
     username: str
     members: tuple[WrittenServer, ...]
     notes: tuple[str, ...] = ()
     answered: bool = False
-    """A member has answered; otherwise the members are those in the URI."""
+    """Whether a member has answered. Otherwise, `members` are those in the URI."""
     name: str = ""
-    """Empty if it is unknown."""
+    """The name of the set; empty if it is unknown."""
     authorities: str = ""
     """The certificates in PEM format that verify the members, if the URI names no file with them."""
     has_client_certificate: bool = False
-    """The operator has given one in the URI."""
+    """Whether the operator has given a client certificate in the URI."""
 
 
 class WrittenTls(Immutable, kw_only=True):
@@ -119,7 +119,7 @@ class WrittenTls(Immutable, kw_only=True):
     is_required: bool
     needs_client_certificate: bool
     ca_file: str
-    """On its host; empty: it trusts the authorities of its system."""
+    """The path of its authorities on its host; empty if it trusts those of its system."""
     authorities: str
     """The certificates in PEM format, as far as they could be read."""
 
@@ -196,26 +196,26 @@ class Inventory(Immutable, kw_only=True):
     """What was found for one node."""
 
     host_owns_node_address: bool = False
-    """The host has the address of the node on one of its interfaces."""
+    """Whether the host has the address of the node on one of its interfaces."""
     settings: Mapping[str, Any] = field(default_factory=dict)
-    """For its `[[nodes]]` table."""
+    """The settings for its `[[nodes]]` table."""
     services: tuple[str, ...] = ()
     """The names of its units or containers."""
     application_doubt: str = ""
     """Why the application of a server is not certain."""
     proposed_application: tuple[str, ...] = ()
-    """The units or containers that were taken for it."""
+    """The units or containers that were taken for the application."""
     size: Size = Size()
     """The limits of its service, or else the size of the host."""
     virtual_addresses: tuple[str, ...] = ()
     failover_settings: Mapping[str, Any] = field(default_factory=dict)
-    """For its `failover` table, without the addresses: only their holder may show them."""
+    """The settings for its `failover` table, without the addresses: only the node that holds them may show them."""
     health_plugin: str = ""
     """The name of the health plugin for the application that is installed."""
     application_settings: Mapping[str, Any] = field(default_factory=dict)
-    """For `[application]`."""
+    """The settings for `[application]`."""
     runs_background_tasks: bool = False
-    """It has a service for the application's scheduled tasks."""
+    """Whether it has a service for the application's scheduled tasks."""
     notes: tuple[str, ...] = ()
     """What could not be found, and why."""
 
