@@ -7,7 +7,7 @@ from .inventory import InventoryReader
 
 
 class Survey:
-    """For Linux hosts with HAProxy or nginx, keepalived and MongoDB. It changes nothing."""
+    """The read-only questions that `init` asks of Linux hosts with HAProxy or nginx, keepalived and MongoDB."""
 
     read_balancers = staticmethod(balancers.read_balancers)
     read_peers = staticmethod(balancers.read_peers)

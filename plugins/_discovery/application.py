@@ -43,7 +43,10 @@ async def read_application(shell: api.Shell, inventory: api.Inventory) -> api.Wr
 
 
 async def _run_filter(shell: api.Shell, script: str, *arguments: str) -> str:
-    """The script is the input, because sudo writes all arguments to the host's log."""
+    """Run a script that gets SED_PROGRAM as its first argument, and return its output.
+
+    The script is sent as the input, because sudo writes all arguments to the host's log.
+    """
     argv = ["sh", "-s", "--", SED_PROGRAM, *arguments]
     return (await shell.run(argv, stdin=f"{{\n{script}}} </dev/null\n".encode(), timeout_s=TIMEOUT_S)).stdout
 
@@ -54,7 +57,10 @@ async def _read_passwork_settings(shell: api.Shell, path: str) -> dict[str, str]
 
 
 def _parse_sources(output: str) -> dict[str, tuple[api.WrittenServer, ...]]:
-    """By the convention of dotenv, `.env.local` replaces the defaults in `.env`."""
+    """Return the members that each source of a connection string names.
+
+    By the convention of dotenv, `.env.local` replaces the defaults in `.env`.
+    """
     found: dict[str, tuple[api.WrittenServer, ...]] = {}
     source = ""
     for kind, value in re.findall("(?m)^(source|hosts)=(.+)", output):

@@ -23,6 +23,7 @@ FAILOVER_UNITS = ("*keepalived*", "pacemaker", "ucarp*")
 
 
 async def read_balancers(shell: api.Shell, files: api.Files) -> tuple[list[tuple[str, api.WrittenBalancer]], list[str]]:
+    """Return the load balancers on a host, each with its plugin's name, and why others could not be read."""
     found = []
     problems = []
     for plugin, read in (("haproxy", _read_haproxy), ("nginx", _read_nginx)):
@@ -53,7 +54,10 @@ async def _read_haproxy(shell: api.Shell, files: api.Files, instance: Instance) 
 
 
 def _adapt_to_container(balancer: api.WrittenBalancer, host: str, instance: Instance) -> api.WrittenBalancer:
-    """Only the paths that the container has from the host can be used later."""
+    """Return the load balancer with the host's paths in place of those in its container.
+
+    Only the paths that the container has from the host can be used later. Each other path gets a note.
+    """
     settings = dict(balancer.settings)
     notes = [f"HAProxy runs in a container: set `checker`, unless the host has {DEFAULT_CHECKER[0]} too"]
     container = instance.container
@@ -73,7 +77,10 @@ def _adapt_to_container(balancer: api.WrittenBalancer, host: str, instance: Inst
 
 
 async def _read_nginx(shell: api.Shell, files: api.Files, instance: Instance) -> api.WrittenBalancer:
-    """`program` is run as root, so it gets only the paths of root's process: any user can choose a title."""
+    """Read the configuration of one nginx, at the path that its process title names.
+
+    The setting `program` is run as root, so it gets only the paths of root's process: any user can choose a title.
+    """
     program, *arguments = " ".join(instance.arguments).removeprefix("nginx: master process ").split() or ["nginx"]
     options = {option: value for option in ("-p", "-c") for value in find_option_values(arguments, option)}
     is_own_build = program.endswith("/nginx/sbin/nginx")
@@ -91,6 +98,7 @@ async def _read_nginx(shell: api.Shell, files: api.Files, instance: Instance) ->
 
 
 async def read_peers(shell: api.Shell) -> tuple[dict[str, str], str]:
+    """Return keepalived's peers, each with its source, and a text about any sign of a second load balancer."""
     peers: dict[str, str] = {}
     sign = ""
     for unit in await list_units(shell, FAILOVER_UNITS):

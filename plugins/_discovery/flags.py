@@ -11,12 +11,16 @@ from plugins.flag_file.web_server_lines import TEST_SUFFIX, format_apache_lines,
 
 FIND_LOG_SCRIPT = """
 ls -t "$@" /var/log/nginx/*access*log /var/log/apache2/*access*log /var/log/httpd/*access*log | head -n 1"""
-"""The log that was written last: the load balancer's checks never stop. `config test` proves the choice."""
+"""Prints the access log that was written last, because the load balancer's checks never stop.
+
+`config test` proves the choice.
+"""
 CONTAINER_LOG = "log/nginx/access.log"
-"""On the host, below the folder of Passwork's Docker build."""
+"""The access log of Passwork's Docker build, relative to its folder on the host."""
 
 
 def check_flag_path(path: str) -> None:
+    """Raise ValueError if the settings of a flag do not accept this path."""
     FlagSettings(path=path)
 
 
@@ -28,7 +32,10 @@ async def find_access_log(shell: api.Shell, inventory: api.Inventory) -> str:
 
 
 async def propose_flags(shell: api.Shell, inventory: api.Inventory, path: str) -> tuple[Mapping[str, str], str]:
-    """If no unit shows which web server runs there, the text has the lines of both."""
+    """Return the proposed settings of a server's flag, and the instructions for its web server.
+
+    If no unit shows which web server runs there, the text has the lines of both.
+    """
     settings = FlagSettings(path=path)
     log = await find_access_log(shell, inventory)
     has_nginx = any("nginx" in name for name in inventory.services)

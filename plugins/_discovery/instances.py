@@ -16,14 +16,17 @@ class Instance(api.Immutable, kw_only=True):
     """A main process, or an enabled unit whose process was not seen."""
 
     arguments: tuple[str, ...]
-    """Beginning with the program."""
+    """The command line, beginning with the program."""
     pid: int = 0
     is_started_by_root: bool = True
     in_container: bool = False
     container: Service | None = None
 
     def to_host_path(self, path: str) -> str:
-        """What a container does not have from the host can be read below /proc, by root."""
+        """Return where the host has a path of this instance.
+
+        What a container does not have from the host can be read below /proc, by root.
+        """
         if not self.in_container:
             return path
         return (self.container and self.container.to_host_path(path)) or f"/proc/{self.pid}/root{path}"
@@ -52,7 +55,10 @@ class InstanceFiles:
 
 
 async def list_instances(shell: api.Shell, program: str, service_pattern: str) -> list[Instance]:
-    """`service_pattern` matches the names of its units and images. Raises ShellError."""
+    """Return the main processes of a program on a host, or its units if no process is seen.
+
+    `service_pattern` matches the names of its units and images. Raises ShellError.
+    """
     processes = []
     with suppress(ProcessListError):  # the units remain
         processes = await CommandRunner(shell, DEADLINE_S).read_fact(Processes(f"^{program}$"))

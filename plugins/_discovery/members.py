@@ -57,7 +57,10 @@ async def read_member_tls(shell: api.Shell, port: int) -> api.WrittenTls | None:
 
 
 async def _read_config(shell: api.Shell, instance: Instance) -> tuple[str, str]:
-    """Its path and text; both empty if mongod has no file. Raises Refused."""
+    """Return the path and the text of mongod's configuration file, or two empty texts if it has none.
+
+    Raises Refused.
+    """
     path = parse_arguments(instance.arguments).get("--config") or ("" if instance.pid else DEFAULT_CONFIG_PATH)
     if not path:
         return "", ""
@@ -68,7 +71,10 @@ async def _read_config(shell: api.Shell, instance: Instance) -> tuple[str, str]:
 
 
 def _parse_tls_settings(text: str, arguments: Sequence[str]) -> dict[str, str]:
-    """By their names in lower case and without a prefix, as `cafile` for `net.tls.CAFile` and `--sslCAFile`."""
+    """Return the TLS settings of mongod from its file and its arguments.
+
+    Their names are in lower case and without a prefix, as `cafile` for `net.tls.CAFile` and `--sslCAFile`.
+    """
     if mongod_config.find_ini_line(text):
         settings = {name: value for _, name, value in mongod_config.parse_ini(text)}
     else:

@@ -20,7 +20,10 @@ async def look_up_addresses(shell: api.Shell, addresses: Sequence[str]) -> dict[
 
 
 def list_aliases(addresses: Collection[str]) -> list[str]:
-    """OpenSSH cannot list its aliases, so the file is searched for their `HostName` lines."""
+    """Return the aliases that the operator's ~/.ssh/config has for these addresses.
+
+    OpenSSH cannot list its aliases, so the file is searched for their `HostName` lines.
+    """
     wanted = {address.lower() for address in addresses}
     aliases: list[str] = []
     current: list[str] = []

@@ -26,7 +26,7 @@ class LocalTime(Fact[datetime]):
 
 
 class HostClock:
-    """Until it is measured, it is the clock of the console in UTC."""
+    """The clock and time zone of a host. Until it is measured, it is the clock of the console in UTC."""
 
     def __init__(self) -> None:
         self.zone: tzinfo = UTC
@@ -38,7 +38,7 @@ class HostClock:
         return datetime.now(UTC) + self.offset
 
     def measure(self, host_time: datetime, sent_s: float, received_s: float) -> None:
-        """Take a time that the host has read between these two times of the console.
+        """Set the offset and the zone from a time that the host has read between two times of the console.
 
         The offset changes only if it is disproved: a slow connection must not move the entries of a correct clock.
         """
@@ -51,7 +51,10 @@ class HostClock:
 
 
 def _find_zone(utc_offset: str, name: str, now: datetime) -> tzinfo:
-    """Only a named zone is also right for entries from before a change to summer time."""
+    """Return the named zone if it has this offset now, or else a zone with the fixed offset.
+
+    Only a named zone is also right for entries from before a change to summer time.
+    """
     fixed = datetime.strptime(utc_offset, "%z").tzinfo or UTC
     with suppress(KeyError, ValueError, OSError):
         if now.astimezone(ZoneInfo(name)).utcoffset() == fixed.utcoffset(None):

@@ -16,7 +16,10 @@ def _list_values(setting_pattern: str, config: str) -> list[str]:
 
 
 def find_nginx_logs(config: str) -> list[str]:
-    """The default is included, because nginx writes there until it has read its configuration."""
+    """Return the paths of the error logs in a configuration of nginx.
+
+    The default is included, because nginx writes there until it has read its configuration.
+    """
     values = _list_values(r"(?:^|[\s;{}])error_log\s+", re.sub(r"#.*", "", config))
     paths = [value for value in values if value != "stderr" and not value.startswith(("syslog:", "memory:"))]
     return [*(posixpath.join("/usr/share/nginx", path) for path in paths), "/var/log/nginx/error.log"]
@@ -39,7 +42,10 @@ def find_apache_logs(config: str) -> list[str]:
 
 
 def find_php_logs(config: str) -> list[str]:
-    """Those in php.ini, php-fpm.conf and the pools. Relative paths have the prefix of the packages."""
+    """Return the paths of the logs in php.ini, php-fpm.conf and the pools.
+
+    Relative paths get the prefix of the packages.
+    """
     setting_pattern = r"^\s*(?:error_log|slowlog|php_(?:admin_)?value\[error_log\])[ \t]*=[ \t]*"
     paths = []
     for section in re.split(r"^\s*\[", config, flags=re.MULTILINE):
@@ -56,4 +62,4 @@ LOG_FINDERS_BY_PROGRAM: dict[str, tuple[Callable[[str], list[str]], ...]] = {
     PHP_FPM.name: (find_php_logs,),
     HAPROXY.name: (lambda _: ["/var/log/haproxy.log", "/var/log/haproxy/haproxy.log"],),
 }
-"""The plugin of the replica set finds the file of mongod, because it knows the member's port."""
+"""How each program's logs are found. For mongod, the plugin of the replica set does it, because it knows the port."""

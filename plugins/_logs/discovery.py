@@ -31,7 +31,7 @@ class NodeScope(Immutable, kw_only=True):
     roles: Collection[str] = ()
     units: Sequence[str] = ()
     other_units: Collection[str] = ()
-    """Those of the other nodes on its host."""
+    """The units of the other nodes on its host."""
     named_files: Sequence[FileSource] = ()
     default_files: Sequence[FileSource] = ()
 
@@ -43,7 +43,7 @@ class NodeSources(Immutable, kw_only=True):
     journals: Sequence[JournalSource] = ()
     is_journal_readable: bool = False
     is_lab: bool = False
-    """The host is the machine of the lab's user, whose own logs belong to no node."""
+    """Whether the host is the machine of the lab's user, whose own logs belong to no node."""
     problem: str = ""
     """Why there may be more logs."""
 
@@ -60,7 +60,7 @@ class _Unit(Immutable, kw_only=True):
 
 
 async def discover_sources(host: LogHost, scope: NodeScope) -> NodeSources:
-    """Raises ReadError."""
+    """Return the log files and journals of a node on its host. Raises ReadError."""
     programs = list_programs(scope.roles)
     configs = [path for program in programs for path in (*program.config_patterns, *program.extra_config_patterns)]
     unit_patterns = [f"{pattern}.service" for program in programs for pattern in program.unit_patterns]
@@ -107,7 +107,7 @@ async def _find_open_logs(host: LogHost, units: Sequence[_Unit]) -> list[FileSou
 
 
 async def _read_units(host: LogHost, patterns: Sequence[str]) -> list[_Unit]:
-    """A systemd that hangs must not hide the log files."""
+    """Return the units that match, or none after UNITS_TIMEOUT_S: a systemd that hangs must not hide the log files."""
     try:
         found = await host.commands.with_deadline(UNITS_TIMEOUT_S).read_fact(MatchingUnits(patterns, UNIT_PROPERTIES))
     except ReadError:

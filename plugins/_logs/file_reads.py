@@ -16,9 +16,9 @@ from .position import Position, count_bytes, find_end
 from .reading import Reading, drop_partial_entry
 
 SUDO_LINE_COUNT = 20_000
-"""Part of installed rules for sudo, so it must not change."""
+"""The number of lines that `tail` prints under sudo. It is part of installed rules, so it must not change."""
 MAX_SEARCHED_BYTES = 4 * 2**20
-"""Of a log with routine lines, which stay on the host."""
+"""How much of a log is searched when its routine lines are left out on the host."""
 MAX_LINE_BYTES = 32 * 1024
 MARGIN_SHARE = 1 / 8
 """This share of the limit is read again, because the file grows between its listing and its read."""
@@ -47,7 +47,7 @@ READ_SCRIPT = (
 
 
 def make_tail_argv(path: str) -> tuple[str, ...]:
-    """The only command that a rule for sudo has to allow."""
+    """Return the command that prints the end of a log. It is the only one that a rule for sudo has to allow."""
     return "tail", "-n", str(SUDO_LINE_COUNT), path
 
 
@@ -65,7 +65,7 @@ class FileRead:
         self._access = self._choose_access(file.path, is_readable=file.is_readable)
 
     def make_job(self) -> Job | None:
-        """None if there is nothing to read."""
+        """Return the job that reads the file, or None if the file is unchanged or cannot be read."""
         if self._file.problem or not self._access or self._is_unchanged:
             return None
         limits = (str(self._window_bytes), str(self._reading.limit_bytes))
@@ -94,6 +94,7 @@ class FileRead:
         return self._reading.add_entries(excerpt, entries, complete_since)
 
     def _choose_access(self, path: str, *, is_readable: bool) -> str:
+        """Return the way to read a file: `direct`, with `full` sudo, by a `rule` of sudo, or none (empty)."""
         if is_readable:
             return "direct"
         if self._rules.allows_everything:
@@ -102,7 +103,7 @@ class FileRead:
 
     @property
     def _added_bytes(self) -> int | None:
-        """None for the first read, after a rotation, and in a closed folder."""
+        """The growth since the previous read; None at the first read, after a rotation, and in a closed folder."""
         status = self._file.status
         if not status or not self._position or self._position.file_identity != self._file.identity:
             return None
@@ -146,7 +147,7 @@ class FileRead:
         return datetime.fromtimestamp(status.modified_s, UTC) if status else self._reading.clock.now
 
     def _find_gap_end(self, output: JobOutput, lines: list[str]) -> datetime | None:
-        """From when on the lines are complete, if they do not continue those of the previous read."""
+        """Return the time from which the lines are complete, or None if none is missing before them."""
         is_cut, dropped_count, searched_count = map(int, output.get_value("counts").split())
         if dropped_count:
             return self._reading.find_start(lines, self._written_at)

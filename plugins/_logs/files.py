@@ -16,7 +16,7 @@ from .jobs import DENIED_PROBLEM, Job, JobOutput
 
 LIST_SCRIPT = load_script(__file__, "files.sh")
 ROTATION_SUFFIX_PATTERN = re.compile(r"[-._]\d[-\dT_.]*(gz|xz|bz2|zst)?")
-"""Such as `.1`, `-20260131.gz`, and mongod's `.2026-01-31T00-00-00`."""
+"""The end of a rotated file's name, such as `.1`, `-20260131.gz`, and mongod's `.2026-01-31T00-00-00`."""
 COMPRESSED_SUFFIXES = (".gz", ".xz", ".bz2", ".zst")
 PATH_FIX = "check `log_files` and `log_path` of the node in the cluster file"
 
@@ -27,7 +27,7 @@ class FileSource(Immutable):
     program: str
     path: str
     is_required: bool = False
-    """Otherwise it may be missing, because many programs create their log with its first entry."""
+    """Whether a missing file is a problem. Many programs create their log only with its first entry."""
 
     @property
     def is_pattern(self) -> bool:
@@ -35,7 +35,7 @@ class FileSource(Immutable):
 
 
 class FileStatus(Immutable, kw_only=True):
-    """What its folder says about a file."""
+    """What the listing of its folder shows about a file."""
 
     path: str
     modified_s: float
@@ -44,16 +44,16 @@ class FileStatus(Immutable, kw_only=True):
     is_regular: bool
     is_readable: bool
     reading_group: str
-    """Empty if its group may not read it."""
+    """The group of the file if that group may read it, or else an empty text."""
 
 
 class LogFile(Immutable, kw_only=True):
-    """One log."""
+    """One log file, with its rotated predecessor, or with the reason why it cannot be read."""
 
     source: FileSource
     path: str
     status: FileStatus | None = None
-    """None if its folder is closed to this user."""
+    """The listing of the file, or None if its folder is closed to this user."""
     previous: FileStatus | None = None
     problem: str = ""
     fix: str = ""
@@ -64,13 +64,16 @@ class LogFile(Immutable, kw_only=True):
 
     @property
     def identity(self) -> str:
-        """With `copytruncate`, only the previous file shows the rotation."""
+        """A text that changes with each rotation. With `copytruncate`, only the previous file shows one."""
         previous = f"{self.previous.inode} {self.previous.size_bytes}" if self.previous else ""
         return f"{self.status.inode} {previous}" if self.status else ""
 
 
 async def list_files(host: LogHost, sources: Sequence[FileSource]) -> list[LogFile]:
-    """Each file once; those of a pattern with the newest first. No file is opened. Raises ReadError."""
+    """Return the log files of these sources, each once, and those of a pattern with the newest first.
+
+    No file is opened. Raises ReadError.
+    """
     sources = [source for source in dict.fromkeys(sources) if not source.path.startswith(STREAM_PREFIXES)]
     outputs = dict(zip(sources, await host.run(list(map(_make_job, sources))), strict=True))
     closed = [source for source in sources if outputs[source].error == DENIED_PROBLEM]
@@ -86,7 +89,10 @@ async def list_files(host: LogHost, sources: Sequence[FileSource]) -> list[LogFi
 
 
 def _make_job(source: FileSource) -> Job:
-    """A pattern follows no links: an application could put one to any file of this user into its folder."""
+    """Return the job that lists the files of a source.
+
+    A pattern follows no links: an application could put one to any file of this user into its folder.
+    """
     return Job(LIST_SCRIPT, ["-P" if source.is_pattern else "-L", *posixpath.split(source.path)], is_text=True)
 
 

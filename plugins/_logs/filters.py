@@ -16,7 +16,10 @@ IS_ROUTINE_FUNCTION = 'function is_routine(line) { return ENVIRON["routine"] != 
 
 
 def choose_routine_pattern(request: LogRequest, roles: Collection[str]) -> str:
-    """Empty if all lines are wanted. No line is left out for its severity: a slow query of mongod has `I`."""
+    """Return the pattern of the lines that the host leaves out, or an empty text if all are wanted.
+
+    No line is left out for its severity: a slow query of mongod has `I`.
+    """
     patterns = []
     if "member" in roles and not request.includes_connections:
         patterns.append(CONNECTION_RECORD_PATTERN.pattern)

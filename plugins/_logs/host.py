@@ -19,7 +19,10 @@ ROLES_FIX = "`watchkeeper config roles` prints what is needed"
 
 
 class SudoRules(Immutable):
-    """The output of `sudo -l -l`. No command is tried without a rule, because sudo reports a refusal to root."""
+    """What sudo allows this user, by the output of `sudo -l -l`.
+
+    No command is tried without a rule, because sudo reports a refusal to root.
+    """
 
     listing: str = ""
 
@@ -33,7 +36,7 @@ class SudoRules(Immutable):
 
 
 class LogHost:
-    """Its methods raise ReadError."""
+    """Runs the jobs that read logs on one host, and measures its clock. Its methods raise ReadError."""
 
     def __init__(self, shell: Shell, name: str) -> None:
         self.commands = CommandRunner(shell, JOB_TIMEOUT_S, sudo=True, host=name)
@@ -42,7 +45,10 @@ class LogHost:
         self._rules_read_s = -math.inf
 
     async def run(self, jobs: Sequence[Job]) -> list[JobOutput]:
-        """The clock is read beside them, which also tells a job that hangs from a host that does not answer."""
+        """Run the jobs side by side, and return their outputs.
+
+        The clock is read beside them, which also tells a job that hangs from a host that does not answer.
+        """
         if not jobs:
             return []
         outputs, _ = await run_together(

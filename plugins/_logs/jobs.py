@@ -25,10 +25,13 @@ class Job(Immutable):
     needs_root: bool = False
     calls_sudo: bool = False
     is_text: bool = False
-    """Its output has no lines of a file, and its script has no `exit`. That saves two processes."""
+    """Whether the output can travel without base64, which saves two processes.
+
+    The output must then have no lines of a file, and the script no `exit`.
+    """
 
     def as_root(self) -> Job:
-        """Only for a user whom sudo allows everything."""
+        """Return this job as one that runs as root, which needs a user whom sudo allows everything."""
         return replace(self, needs_root=True)
 
 
@@ -55,7 +58,10 @@ class JobOutput(Immutable):
 
 
 async def run_job(commands: CommandRunner, job: Job) -> JobOutput:
-    """Never raises. Base64 keeps the invalid bytes of a log, which the text of a command's output would lose."""
+    """Run a job, and return its output. A failure is part of the output, and is not raised.
+
+    Base64 keeps the invalid bytes of a log, which the text of a command's output would lose.
+    """
     body = f"{{\n{job.script}\n}} </dev/null 2>&1{';' if job.is_text else ' | base64 &&'}"
     script = f"cd /; unset TZ; echo {OUTPUT_MARK}; {body} echo {OUTPUT_MARK}\n"
     try:

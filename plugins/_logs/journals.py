@@ -16,7 +16,7 @@ from .reading import Reading
 
 MAX_SEARCHED_ENTRIES = 5000
 MAX_OUTPUT_BYTES = 640 * 1024
-"""About half of it is cursors and names of fields."""
+"""The limit for one read of a journal. About half of the output is cursors and names of fields."""
 FIELDS = "MESSAGE,PRIORITY,SYSLOG_IDENTIFIER,_PID,_TRANSPORT"
 SELECT_PROGRAM = rf"""{IS_ROUTINE_FUNCTION}
 function get_field(name,  parts) {{
@@ -35,7 +35,7 @@ function get_field(name,  parts) {{
 READ_SCRIPT = rf"""since=$1 limit=$2; export cursor="$3" routine="$4"; shift 4
 journalctl --quiet --no-pager --all --reverse --lines={MAX_SEARCHED_ENTRIES} --output=json \
   --output-fields={FIELDS} "$@" | awk -v since="$since" -v limit="$limit" '{SELECT_PROGRAM}'"""
-"""It reads backwards until the previous cursor, so that the newest entries are within the limits."""
+"""Reads the journal backwards until the previous cursor, so that the newest entries are within the limits."""
 
 
 class JournalSource(Immutable):
@@ -56,7 +56,7 @@ class JournalRead:
         self._excerpt = reading.make_excerpt(source.program, source.unit or source.program)
 
     def make_job(self) -> Job | None:
-        """None if this user may not read the journal."""
+        """Return the job that reads the journal, or None if this user may not read it."""
         # `--dmesg` would leave out the messages from before a reboot.
         matches = [f"--unit={self._unit}"] if self._unit else ["--priority=warning", "_TRANSPORT=kernel"]
         limits = (f"{self._reading.since_s:.3f}", str(self._reading.request.line_count or MAX_SEARCHED_ENTRIES))
@@ -80,7 +80,10 @@ class JournalRead:
         )
 
     def _parse_entries(self, text: str) -> list[LogEntry]:
-        """For a number of lines, they have the form of `journalctl --output=short-iso-precise`."""
+        """Return the entries of a journal.
+
+        If a number of lines was requested, their texts have the form of `journalctl --output=short-iso-precise`.
+        """
         source = self._excerpt.source
         if not self._reading.request.line_count:
             return parse_journal(text, source=source)

@@ -55,7 +55,10 @@ class NodeLogs:
         return list(map(_keep_problems, excerpts)) if request.problems_only else excerpts
 
     async def list_permissions(self, request: api.LogRequest) -> list[api.Permission]:
-        """If the logs cannot be listed, a note says so. It is no failure, because the console works without them."""
+        """Return the permissions that this node's logs need.
+
+        If the logs cannot be listed, a note says so. That is no failure, because the console works without them.
+        """
         if self._host is None:
             return []
         try:
@@ -65,7 +68,10 @@ class NodeLogs:
             return [replace(make_sudoers_place(self._host.commands.host), note=note)]
 
     async def _list_host_permissions(self, host: LogHost, request: api.LogRequest) -> list[api.Permission]:
-        """Only a node with a unit gets commands for a shell: scripts may install the output for others as sudoers."""
+        """Find the logs anew, and return the permissions that they need.
+
+        Only a node with a unit gets commands for a shell: scripts may install the output for others as sudoers.
+        """
         self._discovered_s = -math.inf
         sources = await self._discover(host, request)
         if sources.problem:
@@ -78,7 +84,10 @@ class NodeLogs:
         return permissions
 
     async def _discover(self, host: LogHost, request: api.LogRequest) -> NodeSources:
-        """What was found once is kept, because a stopped program no longer shows where its log is."""
+        """Return where the logs are, and search again after CACHE_TTL_S.
+
+        What was found once is kept, because a stopped program no longer shows where its log is.
+        """
         if time.monotonic() - self._discovered_s > CACHE_TTL_S:
             found = await discover_sources(host, self._scope)
             if isinstance(request.replica_set, api.FindsLogFiles) and not found.is_lab:
@@ -112,7 +121,10 @@ class NodeLogs:
         return excerpts
 
     async def _add_services(self, excerpts: Sequence[api.LogExcerpt], reading: Reading) -> list[api.LogExcerpt]:
-        """Ask each service whose log has not been read from the host. A journal has no other way."""
+        """Return the excerpts, and those of the services whose log has not been read from the host.
+
+        A journal that could not be read is not tried again, because its service has no other way to it.
+        """
         by_location = {excerpt.location: excerpt for excerpt in excerpts}
         reads = []
         for name, service in reading.request.services.items():
@@ -131,7 +143,10 @@ class NodeLogs:
         return list(by_location.values())
 
     async def _read_without_host(self, reading: Reading) -> list[api.LogExcerpt]:
-        """A plugin may have another way to its log. A journal has none, and its plugin would try sudo."""
+        """Return the logs that plugins can read although the host has failed.
+
+        Journals are left out: they have no other way, and their plugin would try sudo.
+        """
         services = reading.request.services
         others = {name: service for name, service in services.items() if "journalctl" not in service.log_command(1)}
         with suppress(api.ShellError, TimeoutError):
@@ -142,7 +157,10 @@ class NodeLogs:
         return []
 
     def _needs_memory(self, excerpts: Sequence[api.LogExcerpt], request: api.LogRequest) -> bool:
-        """Whether no log has the records of a member. A caller that follows keeps its source, to get no entry twice."""
+        """Whether to read mongod's log in memory, because no other log has the records of this member.
+
+        A caller that follows the log keeps its source, to get no entry twice.
+        """
         if "member" not in self._scope.roles:
             return False
         if request.positions.get(MEMORY_LOCATION):
@@ -157,7 +175,7 @@ class NodeLogs:
 
 
 def _name_service(scope: NodeScope) -> str:
-    """A node's only service has no name in the cluster file, but a single role says what it runs."""
+    """Return a name for a node's only service. It has none in the cluster file, but a single role says what it runs."""
     return SOURCE_BY_ROLES.get(tuple(scope.roles), "service")
 
 
@@ -192,7 +210,10 @@ def _find_location(name: str, argv: Sequence[str]) -> str:
 
 
 def _has_mostly_records(excerpt: api.LogExcerpt) -> bool:
-    """A mongod with a log file prints a few records before it opens that file."""
+    """Whether an excerpt consists mostly of mongod's records.
+
+    A few are not enough: a mongod with a log file prints some before it opens that file.
+    """
     records = [entry for entry in excerpt.entries if entry.code or MONGOD_RECORD_PATTERN.search(entry.text)]
     return 2 * len(records) > len(excerpt.entries)
 

@@ -19,11 +19,14 @@ LOG_GROUP = "adm"
 """The group that Debian has for reading logs. That of a service would also open its keys."""
 LOG_GROUP_NOTE = f"The group {LOG_GROUP} may read most files in /var/log."
 RULE_PATH_PATTERN = re.compile(r"/[\w./@+:=,-]+")
-"""sudo compares the arguments as one text, so a rule for a path with a space would allow two other files."""
+"""The paths that a rule may name. sudo compares the arguments as one text, so a space would allow two other files."""
 
 
 async def list_file_permissions(host: LogHost, sources: Sequence[FileSource], *, uses_groups: bool) -> list[Permission]:
-    """The console works without them, so one that cannot be granted is a note. Raises ReadError."""
+    """Return the permissions that this user needs to read these log files.
+
+    The console works without them, so one that cannot be granted is a note. Raises ReadError.
+    """
     files = await list_files(host, sources)
     permissions = [permission for file in files for permission in await _list_for_file(host, file, uses_groups)]
     return [
@@ -51,7 +54,10 @@ async def _list_for_file(host: LogHost, file: LogFile, uses_groups: bool) -> Seq
 
 
 def _advise_group(rule: Permission, file: LogFile) -> Permission:
-    """No rule is safe for a file directly in Ubuntu's /var/log, which each boot makes writable for the group syslog."""
+    """Replace the problem of a rule for a file in /var/log by the advice to use the group adm.
+
+    No rule is safe for a file directly in Ubuntu's /var/log, which each boot makes writable for the group syslog.
+    """
     if not rule.problem or file.status is None or posixpath.dirname(file.path) != SYSTEM_LOG_FOLDER:
         return rule
     commands = f"sudo chgrp {LOG_GROUP} {file.path} && sudo chmod g+r {file.path}"

@@ -23,7 +23,7 @@ class Position(Immutable, kw_only=True):
     overlap_bytes: int = 0
     """The size of those lines."""
     file_identity: str = ""
-    """It changes when the file is rotated."""
+    """The `LogFile.identity`, which changes when the file is rotated."""
     file_bytes: int = 0
     modified_s: float = 0.0
 
@@ -44,7 +44,10 @@ class Position(Immutable, kw_only=True):
 
 
 def find_end(lines: Sequence[str]) -> Position:
-    """The anchor has a time if any line has one, because a line such as `#1 {main}` also occurs in earlier entries."""
+    """Return the position after the last of these lines.
+
+    The anchor has a time if any line has one, because a line such as `#1 {main}` also occurs in earlier entries.
+    """
     distinct = list(dict.fromkeys(lines))
     if not distinct:
         return Position()

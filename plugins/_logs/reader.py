@@ -11,7 +11,7 @@ from .host import LogHost
 from .node import NodeLogs
 
 APPLICATION_LOG_PATTERNS = ("files/logs/*.log", "app/logs/*.log", "log/app/*.log", "var/log/*.log")
-"""Below the application's directory: of Passwork 7, of earlier versions, of its Docker build, and of Symfony."""
+"""The logs below the application's directory: of Passwork 7, earlier versions, its Docker build, and Symfony."""
 
 
 class LogReader:
@@ -36,7 +36,10 @@ class LogReader:
         return NodeLogs(host, self._make_scope(self._lines[node], neighbours) if node in self._lines else NodeScope())
 
     def _make_scope(self, node: api.NodeLine, known_neighbours: frozenset[str]) -> NodeScope:
-        """Before the hosts have been read, only the cluster file shows which nodes share a machine."""
+        """Return what the cluster file says about the logs of a node.
+
+        Before the hosts have been read, only the cluster file shows which nodes share a machine.
+        """
         neighbours = [
             other
             for other in self._lines.values()
@@ -55,5 +58,5 @@ class LogReader:
 
 
 def _name_source(path: str) -> str:
-    """`shop` for /var/log/shop-*.log."""
+    """Return the name of a log's source, such as `shop` for /var/log/shop-*.log."""
     return posixpath.basename(path).partition(".")[0].strip("*?-_") or "application"

@@ -19,7 +19,7 @@ from .position import TIME_PATTERN
 
 MAX_EXCERPT_BYTES = 256 * 1024
 MAX_TAIL_BYTES = 512 * 1024
-"""For a number of lines, which may be 1,000."""
+"""The limit when a number of lines is requested, which may be 1,000."""
 MAX_WRITE_DELAY = timedelta(minutes=2)
 MONGOD_RECORD_PATTERN = re.compile(r'\{"t": ?\{"\$date"')
 
@@ -43,7 +43,10 @@ class Reading(Immutable):
         return bool(self.routine_pattern and re.search(self.routine_pattern, line))
 
     def make_excerpt(self, source: str, location: str, problem: str = "", fix: str = "") -> LogExcerpt:
-        """It has no entries and the previous position, so that a failed read repeats nothing later."""
+        """Return an excerpt without entries.
+
+        It has the previous position, so that a failed read repeats nothing later.
+        """
         node = self.request.node
         position = self.request.positions.get(location, "")
         return LogExcerpt(node=node, source=source, location=location, position=position, problem=problem, fix=fix)
@@ -51,7 +54,10 @@ class Reading(Immutable):
     def add_entries(
         self, excerpt: LogExcerpt, entries: Sequence[LogEntry], complete_since: datetime | None
     ) -> LogExcerpt:
-        """Add those of the period. What is missing from before the period was not skipped."""
+        """Return the excerpt with those entries that lie in the requested period, by the console's clock.
+
+        What is missing from before the period does not count as skipped.
+        """
         since_s = self.since_s
         offset = self.clock.offset
         wanted = tuple(replace(entry, at=entry.at - offset) for entry in entries if entry.at.timestamp() >= since_s)
@@ -60,7 +66,7 @@ class Reading(Immutable):
         return replace(excerpt, entries=wanted, complete_since=complete_since - offset)
 
     def parse_lines(self, lines: Sequence[str], source: str, written_at: datetime) -> list[LogEntry]:
-        """`written_at` is the time for lines that have none."""
+        """Return the entries of these lines. `written_at` is the time for lines that have none."""
         if self.request.line_count and any(map(MONGOD_RECORD_PATTERN.search, lines)):
             lines = list(map(mask_log_line, lines))
         entries: list[LogEntry] = []
@@ -94,7 +100,10 @@ class Reading(Immutable):
         return entries[0].at if entries else written_at
 
     def _restore_prefixes(self, entries: Sequence[LogEntry], lines: Sequence[str]) -> Iterator[LogEntry]:
-        """The parser removes the prefix of a log service, without which a printed line may have no time."""
+        """Yield the entries with the prefix of their log service, which the parser has removed.
+
+        Without it, a printed line may have no time.
+        """
         clock = times.HostClock(self.clock.zone, self.clock.now)
         prefixes = {}
         for line in lines:
@@ -107,7 +116,10 @@ class Reading(Immutable):
             yield replace(entry, text=prefix + entry.text)
 
     def _explain(self, line: str, source: str) -> LogEntry | None:
-        """Ask the plugins of the node. A record of mongod is left to its parser, unless its JSON is to be printed."""
+        """Return the entry that a plugin of the node makes of a line, or None if none knows the line.
+
+        A record of mongod is left to its parser, unless its JSON is to be printed.
+        """
         if '"$date"' in line and not (self.request.line_count and MONGOD_RECORD_PATTERN.search(line)):
             return None
         for plugin in self.request.explainers:
@@ -120,5 +132,5 @@ class Reading(Immutable):
 
 
 def drop_partial_entry(lines: Sequence[str]) -> Sequence[str]:
-    """Lines that were cut from a longer log may begin in the middle of an entry."""
+    """Return the lines from the first one with a time. Lines cut from a longer log may begin inside an entry."""
     return lines[next((index for index, line in enumerate(lines) if TIME_PATTERN.search(line)), 0) :]

@@ -17,7 +17,7 @@ from .reading import Reading, drop_partial_entry
 SEARCHED_LINE_COUNT = 3000
 FOLLOWED_LINE_COUNT = 200
 RULE_LINE_COUNTS = (200, 100)
-"""A rule for a sudo without regular expressions allows only one number."""
+"""The numbers of lines that are tried last, because a rule for a sudo without regular expressions allows only one."""
 MAX_OUTPUT_BYTES = 4 * 2**20
 SERVICE_TIMEOUT_S = 10.0
 MEMORY_TIMEOUT_S = 5.0
@@ -28,7 +28,7 @@ MEMORY_LOCATION = "getLog"
 async def read_service(
     service: api.TellsLog, excerpt: api.LogExcerpt, reading: Reading, rules: SudoRules | None
 ) -> api.LogExcerpt:
-    """Fill an empty excerpt; `rules` are given if the service uses sudo.
+    """Return the excerpt with the last lines that a service prints. `rules` are given if the service uses sudo.
 
     A log that is followed is read far back only if its last lines are all new.
     """
@@ -51,7 +51,7 @@ async def read_service(
 
 
 async def read_member_memory(members: api.FindsMemberLogs, reading: Reading) -> api.LogExcerpt | None:
-    """What the plugin of the replica set can read without the host; None if the node is no member."""
+    """Return mongod's log in memory, which needs no access to the host, or None if the node is no member."""
     excerpt = reading.make_excerpt("mongod", MEMORY_LOCATION)
     service = next(iter(reading.request.services.values()), None)
     try:
@@ -66,7 +66,10 @@ async def read_member_memory(members: api.FindsMemberLogs, reading: Reading) -> 
 
 
 def _continues(position: Position, lines: Sequence[str]) -> bool:
-    """If the first line has the text of the anchor, the anchor itself may be an earlier line."""
+    """Whether the lines reach back into those of the previous read.
+
+    If the first line has the text of the anchor, the anchor itself may be an earlier line.
+    """
     return position.count_known_lines(lines) > position.line_count
 
 

@@ -25,9 +25,9 @@ from .forwarding import (
 )
 
 MENTION_PATTERN = r"/[[:alnum:]_./@+-]+\.sock(et)?\b|(localhost|127\.0\.0\.1|\[::1\]|[[:space:]]):[0-9]{2,5}\b"
-"""For grep: a Unix socket, or a port of this host."""
+"""The pattern with which grep finds a Unix socket, or a port of this host."""
 LIST_MENTIONS_SCRIPT = 'pattern=$1; shift; timeout 3 grep -RhosIE -- "$pattern" /dev/null "$@" | sort -u | head -n 50'
-"""Only the addresses leave the host: the lines may have secrets."""
+"""Prints the addresses that files mention. Only these leave the host, because the lines may have secrets."""
 
 
 def find_web_server(service: Service) -> Program | None:
@@ -58,7 +58,7 @@ async def read_targets(
 
 
 async def _dump_container_configuration(engine: CommandRunner, service: Service) -> dict[str, str]:
-    """Raises ReadError."""
+    """Return the text of each file that nginx loads in a container, from `nginx -T`. Raises ReadError."""
     argv = [service.plugin, "exec", service.name, "nginx", "-T"]
     with suppress(ReadError), reject_malformed("inspect"):  # behind a script, nginx usually has its default files
         container = await inspect_container(engine, service.plugin, service.name)

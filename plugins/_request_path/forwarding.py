@@ -12,7 +12,7 @@ DEFAULT_PORT = 80
 PORT_BY_SCHEME = {"https": 443, "wss": 443, "grpcs": 443, "ajp": 8009, "fcgi": 8000}
 NGINX_DIRECTIVES = ("proxy_pass", "fastcgi_pass", "uwsgi_pass", "scgi_pass", "grpc_pass")
 APACHE_LINE_PATTERN = r"^\s*(</?VirtualHost|ProxyPass(Match)?|BalancerMember|SetHandler|RewriteRule)\b"
-"""For grep."""
+"""The lines that grep selects: those with which Apache can pass a request on."""
 APACHE_TARGET_PATTERN = re.compile(r"""unix:/[^|\s"']+|(?!balancer:)\b\w+://[^/\s"'$]+""")
 APACHE_PROXY_FLAG_PATTERN = re.compile(r"\[(.*,)?\s*(P|proxy)\s*(,.*)?\]", re.IGNORECASE)
 
@@ -31,7 +31,7 @@ class Address(api.Immutable, kw_only=True):
 
 
 def parse_address(text: str) -> Address:
-    """For a URL, `HOST:PORT`, or `unix:PATH`, which may be followed by `:` and a URI."""
+    """Return the address in a URL, in `HOST:PORT`, or in `unix:PATH`, which may be followed by `:` and a URI."""
     if socket := re.match(r"(?:\w+://)?unix:(/[^:]+)", text):
         return Address(path=normalize_socket_path(socket[1]))
     scheme, _, rest = text.rpartition("://")
@@ -47,7 +47,10 @@ def normalize_socket_path(path: str) -> str:
 
 
 def list_nginx_targets(texts: Mapping[str, str], listener: Address) -> list[Address]:
-    """The main file is the first text. Raises ParseError."""
+    """Return the addresses to which nginx passes the requests of a listener.
+
+    `texts` has the main file first. Raises ParseError.
+    """
     blocks = list_blocks(texts)
     passes = (each for each in list_passes(blocks) if each.directive in NGINX_DIRECTIVES)
     own = (each for each in passes if _listens_on(each.block.server, listener))
@@ -61,7 +64,7 @@ def _listens_on(server: Block, listener: Address) -> bool:
 
 
 def _list_pass_addresses(forward: Pass, blocks: Sequence[Block]) -> Iterator[Address]:
-    """Those of an upstream, without the servers that are `down`."""
+    """Yield the address of a directive such as `proxy_pass`; for an upstream, its servers that are not `down`."""
     directives = (words for block in reversed([*forward.block.walk_outwards()]) for words in block.directives)
     values = {words[1]: words[2] for words in directives if words[0] == "set" and words[2:]}
     target = re.sub(r"\$\w+", lambda variable: values.get(variable[0], variable[0]), forward.target)
@@ -74,7 +77,10 @@ def _list_pass_addresses(forward: Pass, blocks: Sequence[Block]) -> Iterator[Add
 
 
 def list_apache_targets(texts: Mapping[str, str], listener: Address) -> list[Address]:
-    """The texts have the lines that match APACHE_LINE_PATTERN. What is in no virtual host applies to all ports."""
+    """Return the addresses to which Apache passes the requests of a listener.
+
+    The texts have the lines that match APACHE_LINE_PATTERN. What is in no virtual host applies to all ports.
+    """
     targets = []
     applies = True
     for line in "\n".join(texts.values()).splitlines():

@@ -33,7 +33,7 @@ class Owner(api.Immutable, kw_only=True):
     """The address as these services know it."""
     is_listening: bool = True
     candidates: Sequence[Service] = ()
-    """Set only if the services are unknown."""
+    """The services that may be the owner. There are some only if `services` is empty."""
     socket_unit: str = ""
 
 
@@ -49,7 +49,7 @@ class HostSockets(api.Immutable, kw_only=True):
 
     @classmethod
     async def read(cls, commands: CommandRunner, services: Sequence[Service]) -> HostSockets:
-        """Without `ss`, no listener is known."""
+        """Read the sockets of a host. Without `ss`, no listener is known."""
         listeners, pids_by_path, socket_units, own_ips = await api.run_together(
             _read_listeners(commands),
             commands.read_fact(sockets.UnixListeners()),
@@ -66,7 +66,7 @@ class HostSockets(api.Immutable, kw_only=True):
         )
 
     def list_cgroup_owners(self, cgroups: Iterable[str]) -> list[Service]:
-        """Both engines name the control group of a container after its ID."""
+        """Return the services that have these control groups. Both engines name that of a container after its ID."""
         owners = []
         for cgroup in cgroups:
             containers = [each for each in self.services if each.container_id and each.container_id in cgroup]
@@ -75,7 +75,7 @@ class HostSockets(api.Immutable, kw_only=True):
         return list(dict.fromkeys(owners))
 
     async def find_owner(self, address: Address, client: Service | None = None) -> Owner | None:
-        """None for an address of another host. It is meant as `client` sees it."""
+        """Return who listens at an address as `client` sees it, or None if it is the address of another host."""
         if address.path:
             return await self._find_path_owner(address, client)
         if client and client.ips and is_loopback(address.host):  # a container with a network of its own
@@ -85,7 +85,10 @@ class HostSockets(api.Immutable, kw_only=True):
         return await self._find_port_owner(address) if await self._is_own_host(address.host) else None
 
     def _list_containers_at(self, host: str, client: Service | None) -> list[Service]:
-        """A name such as `app` can be in several projects of Compose."""
+        """Return the containers with this name or IP address.
+
+        A name such as `app` can be in several projects of Compose, so the client's own project is preferred.
+        """
         named = [each for each in self.services if client and client.ips and host in each.host_names]
         own = [each for each in named if client and each.compose_project == client.compose_project]
         return own or named or [each for each in self.services if host in each.ips]
@@ -142,7 +145,7 @@ class HostSockets(api.Immutable, kw_only=True):
         return next((found for found in (configured, with_folder) if len(found) == 1), [])
 
     def _find_socket_unit(self, listener: Address) -> Owner | None:
-        """Its service need not run yet."""
+        """Return the owner if a socket unit of systemd listens at this address. Its service need not run yet."""
         if (unit := self.socket_units.get(listener)) is None:
             return None
         idle = Service(plugin="systemd", name=unit.service, program="")
@@ -154,7 +157,10 @@ class HostSockets(api.Immutable, kw_only=True):
 
 
 def _list_containers_with_path(services: Sequence[Service], path: str) -> list[Service]:
-    """Those that mount the nearest folder of a socket. A container for cron shares it, but does not listen."""
+    """Return the containers that mount the nearest folder of a socket.
+
+    A container for cron is left out: it shares the folder, but does not listen.
+    """
     for folder in PurePosixPath(path).parents[:-2]:
         if found := [each for each in services if str(folder) in dict(each.mounts).values() and not each.runs_cron]:
             return found

@@ -14,7 +14,7 @@ LIST_CONNECTIONS_SCRIPT = (
     f'{SYSTEM_PATH}; ss -Htne state established "$1" | sed -E "s/ (timer|ino|sk):[^ ]*//g" |'
     " awk '{ $1 = $2 = $3 = \"\" } !seen[$0]++'"
 )
-"""One line for each peer and owner, however many connections they have."""
+"""Prints one line for each peer and owner, however many connections they have."""
 SOCKET_FILE_SCRIPT = 'readlink -f -- "$1" && stat -Lc %u -- "$1"'
 
 
@@ -64,7 +64,7 @@ class SocketUnit(api.Immutable):
 
 
 async def read_socket_units(commands: CommandRunner) -> Mapping[Address, SocketUnit]:
-    """The active ones, by their path or their port. Raises ReadError."""
+    """Return the active socket units, by their path or their port. Raises ReadError."""
     units = await commands.read_fact(MatchingUnits(("*.socket",), ("Id", "ActiveState", "Listen", "Triggers")))
     return {
         _parse_socket_address(value): SocketUnit(unit.get("Id", ""), unit["Triggers"].split()[0])
@@ -87,7 +87,7 @@ async def read_cgroups(commands: CommandRunner, pids: Collection[int]) -> list[s
 
 
 async def read_socket_file(commands: CommandRunner, path: str) -> tuple[str, int]:
-    """Its path without links, and the ID of its owner; 0 if that is unknown. Raises ReadError."""
+    """Return the path of a socket without links, and the ID of its owner, or 0 if unknown. Raises ReadError."""
     lines = (await commands.run(["sh", "-c", SOCKET_FILE_SCRIPT, "sh", path])).stdout.splitlines()
     return normalize_socket_path(lines[0]) if lines else path, api.parse_digits("".join(lines[1:])) or 0
 

@@ -44,7 +44,7 @@ async def trace_requests(
     database_ports: Collection[int],
     preferred: Sequence[Service],
 ) -> Trace:
-    """The path from these ports. Raises ReadError.
+    """Return the services through which the requests to these ports pass. Raises ReadError.
 
     If the owner of a port cannot be seen, it begins at the only web server among the `preferred` services.
     """
@@ -65,7 +65,7 @@ async def trace_requests(
 async def _list_database_users(
     host: HostSockets, connections: Sequence[Connection], ports: Collection[int]
 ) -> list[Service]:
-    """Without the members themselves."""
+    """Return the services that have a connection to the database, without its members and containers for cron."""
     users = host.list_cgroup_owners(each.cgroup for each in connections if each.peer.port in ports)
     containers = [each for each in host.services if each.ips and each.process_id]
     results = await api.run_together(
@@ -78,7 +78,7 @@ async def _list_database_users(
 
 
 class _Tracer:
-    """What was found on the way so far."""
+    """Follows requests from one service to the next, and collects what it finds on the way."""
 
     def __init__(
         self,

@@ -93,7 +93,10 @@ class InventoryReader:
 async def _find_server_services(
     host: api.Shell, engine: api.Shell, candidates: Sequence[Service], port: int | None, chosen: Sequence[str]
 ) -> ServerServices:
-    """The members are not known yet, so the database is recognised by its usual port."""
+    """Choose the services of an application server by following its requests.
+
+    The members are not known yet, so the database is recognised by its usual port.
+    """
     trace = await trace_requests(
         CommandRunner(host, DEADLINE_S),
         CommandRunner(engine, DEADLINE_S),
@@ -130,6 +133,6 @@ async def _read_size(shell: api.Shell, limits: api.Size) -> api.Size:
 
 
 def _find_failover_service(units: Sequence[Service]) -> dict[str, str]:
-    """The plugin and its unit, if exactly one runs keepalived."""
+    """Return the plugin and the unit for `failover` if exactly one unit runs keepalived, or else no settings."""
     names = [unit.name for unit in units if unit.program == "keepalived"]
     return {"plugin": "keepalived", "unit": names[0]} if len(names) == 1 else {}

@@ -23,7 +23,10 @@ async def has_address(shell: api.Shell, address: str) -> bool:
 async def find_virtual_addresses(
     shell: api.Shell, units: Sequence[Service], own_address: str
 ) -> tuple[tuple[str, ...], list[str]]:
-    """Those in keepalived's configuration, or a guess if only root can read that; and notes on what is uncertain."""
+    """Return the virtual addresses of a host, and notes on what is uncertain.
+
+    They come from keepalived's configuration. If only root can read that, they are guessed from the interfaces.
+    """
     addresses: list[str] = []
     notes = []
     for unit in (unit for unit in units if unit.matches_program("keepalived")):
@@ -55,9 +58,10 @@ def _find_option(command: str, short: str, long: str) -> str:
 
 
 async def _list_additional_addresses(shell: api.Shell, own_address: str) -> list[str]:
-    """keepalived adds a /32 or a secondary address after the one that an interface has, or uses an interface vrrp.N.
+    """Return the IPv4 addresses of a host that keepalived seems to have added.
 
-    The first address of an interface is the host's own, also if it is a /32, as in a VPN.
+    keepalived adds a /32 or a secondary address after the one that an interface has, or uses an interface vrrp.N. The
+    first address of an interface is the host's own, also if it is a /32, as in a VPN.
     """
     own = await _resolve(shell, own_address)
     seen = set()
@@ -73,7 +77,10 @@ async def _list_additional_addresses(shell: api.Shell, own_address: str) -> list
 
 
 async def _list_addresses(shell: api.Shell) -> list[InterfaceAddress]:
-    """None on a host without `ip`. The next read reports a lost connection."""
+    """Return the addresses of all interfaces, or an empty list on a host without `ip`.
+
+    A lost connection is reported by the next read.
+    """
     try:
         return await CommandRunner(shell, DEADLINE_S).read_fact(InterfaceAddresses())
     except ReadError:

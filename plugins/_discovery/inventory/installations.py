@@ -21,28 +21,34 @@ from .web_roots import list_web_roots
 FIND_PASSWORK_SCRIPT = load_script(__file__, "passwork.sh")
 USUAL_FOLDERS = ("/var/www", "/opt", "/srv")
 SEARCH_LEVELS = ("", "/*", "/*/*")
-"""As deep as the search for the connection string, so that its config.env is found here too."""
+"""Globs for each depth of the search. The connection string is searched as deep, so its config.env is found too."""
 SEARCH_TIMEOUT = ("timeout", "-s", "KILL", "5")
-"""A network file system may hang."""
+"""The command that ends a search, because a network file system may hang."""
 
 
 class Installation(api.Immutable):
     """One path to a folder that has Passwork."""
 
     settings_file: str
-    """Relative to the folder; it differs between versions."""
+    """The path of its settings, relative to the folder. It differs between versions."""
     folder: str
     real_settings_file: str
     real_folder: str
 
     @property
     def is_link(self) -> bool:
-        """A link with the name of its target does not count: it has only moved the folder."""
+        """Whether the path is a link to a release.
+
+        A link with the name of its target does not count: it has only moved the folder.
+        """
         return basename(self.folder) not in ("..", basename(self.real_folder))
 
 
 async def list_installations(shell: api.Shell, services: Sequence[Service]) -> list[Installation]:
-    """The most likely first. Releases that share their settings count as one. Raises ShellError."""
+    """Return the installations of Passwork on a host, the most likely first.
+
+    Releases that share their settings count as one. Raises ShellError.
+    """
     roots = await list_web_roots(shell, services)
     found = await _list_served(shell, roots)
     if not found:
@@ -57,13 +63,19 @@ async def list_installations(shell: api.Shell, services: Sequence[Service]) -> l
 
 
 async def _list_served(shell: api.Shell, roots: Sequence[str]) -> list[Installation]:
-    """The root is the folder itself, or its `public`. If the root is a link, only `..` leads above its target."""
+    """Return the installations that these web roots belong to.
+
+    A root is the folder itself, or its `public`. If the root is a link, only `..` leads above its target.
+    """
     folders = (folder for root in roots for folder in (root, dirname(root), join(root, "..")))
     return [await _choose_stable_path(shell, each) for each in await _search(shell, map(glob.escape, folders))]
 
 
 async def _choose_stable_path(shell: api.Shell, served: Installation) -> Installation:
-    """A link to a release is beside it, or beside the folder of all releases."""
+    """Return a link that leads to the served release, or else the release itself.
+
+    Such a link is beside the release, or beside the folder of all releases.
+    """
     if served.is_link:
         return served
     if basename(served.folder) == "..":
@@ -75,7 +87,7 @@ async def _choose_stable_path(shell: api.Shell, served: Installation) -> Install
 
 
 def _rank_path(installation: Installation) -> tuple[bool, bool]:
-    """Some tools also keep a link to the previous release."""
+    """Return a sort key that puts links first, and `current` before a link to the previous release."""
     return not installation.is_link, basename(installation.folder) != "current"
 
 

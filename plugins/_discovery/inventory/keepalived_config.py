@@ -15,7 +15,7 @@ NO_LINE = 999_999_999
 MAX_FILE_READS = 100
 MAX_LINE_LENGTH = 1024
 MAX_STEPS = 50_000
-"""They end files that include themselves, and parameters that contain themselves."""
+"""These three limits end files that include themselves, and parameters that contain themselves."""
 CONDITION_PATTERN = re.compile(r"@(\^?)(\S*)\s*(.*)")
 DEFINITION_PATTERN = re.compile(r"\$([A-Za-z_]\w*)=")
 PARAMETER_PATTERN = re.compile(r"\$\{(\w+)\}|\$(\w+)(?!\S)")
@@ -41,12 +41,12 @@ class AddressReader:
         self.peers: list[str] = []
         self.source_ips: list[str] = []
         self.priorities: list[int | None] = []
-        """One for each instance; None if no line gives it a number on this host."""
+        """The priority of each VRRP instance, or None if no line gives it a number on this host."""
         self.condition_ids: set[str] = set()
         """The hosts that conditions name."""
         self.files: list[str] = []
         self.notes: list[str] = []
-        """The lines that may have a virtual address which is not among `addresses`."""
+        """Notes about the lines that may have a virtual address which is not among `addresses`."""
         self._shell = shell
         self.config_id = config_id
         self._definitions: dict[str, list[_Line]] = {}
@@ -55,7 +55,7 @@ class AddressReader:
         self._file_reads = 0
 
     async def read(self, path: str) -> None:
-        """Raises Refused if the files cannot be read completely."""
+        """Read the configuration at `path` into the attributes. Raises Refused if it cannot be read completely."""
         waiting = (await self._read_files(path))[::-1]
         if not waiting:
             raise api.Refused(f"{path} is missing, or this user cannot reach it")
@@ -68,7 +68,7 @@ class AddressReader:
         raise api.Refused(f"{line.place}: a parameter contains itself, or the configuration is too long")
 
     async def _expand(self, line: _Line, body: list[_Line]) -> list[_Line]:
-        """Take one step; returns the lines that replace this one."""
+        """Process one line, and return the lines that take its place, such as those of an included file."""
         while condition := CONDITION_PATTERN.fullmatch(line.text):
             is_negated, config_id, rest = condition.groups()
             self.condition_ids.add(config_id)
@@ -89,7 +89,7 @@ class AddressReader:
         return []
 
     async def _substitute(self, line: _Line) -> list[_Line]:
-        """The lines that result from its first defined parameter; none if it has no such parameter."""
+        """Replace the first defined parameter of a line, and return the resulting lines; none if it has none."""
         predefined = {"_PWD": posixpath.dirname(line.path), "_INSTANCE": self.config_id}
         for use in PARAMETER_PATTERN.finditer(line.text):
             name = use[1] or use[2]
@@ -127,7 +127,10 @@ class AddressReader:
                 self.source_ips.append(ip)
 
     def _read_words(self, line: _Line) -> None:
-        """keepalived takes the first word of each line in the block; the others are options of that address."""
+        """Collect the address on a line inside one of the blocks of BLOCK_KEYWORDS.
+
+        keepalived takes the first word of each line in the block; the others are options of that address.
+        """
         words = re.findall(r'[{}]|[^\s{}"]+', re.sub(r"\$\{(\w+)\}", r"$\1", line.text))
         if words and words[0] in BLOCK_KEYWORDS:
             self._block = words[0]
@@ -159,7 +162,7 @@ class AddressReader:
 
 
 def _take_continued_lines(line: _Line, waiting: list[_Line]) -> list[_Line]:
-    """The further lines of a definition, each after a backslash."""
+    """Remove from `waiting` the lines that continue this one after a backslash, and return them."""
     body = []
     while line.text.endswith("\\") and waiting:
         line = waiting.pop()

@@ -15,10 +15,10 @@ from .installations import Installation, list_installations
 VERSION_6_CONFIG = "app/config/config.ini"
 VERSION_FILES = (VERSION_FILE, "version", "VERSION")
 IS_MISSING_SCRIPT = '[ -x "${1%/*}" ] && [ ! -e "$1" ] && echo missing'
-"""In a folder that this user may not enter, the file may exist."""
+"""Prints `missing` only if the file surely does not exist. In a folder that this user may not enter, it may exist."""
 CONTAINER_KEYS_FOLDER = "conf/keys"
 CONTAINER_PATHS = {"version_file": f"www/latest/{VERSION_FILE}", "tasks_directory": "log/app/tasks"}
-"""On the host, below the folder of Passwork's Docker build."""
+"""The paths of Passwork's Docker build by their setting, relative to its folder on the host."""
 
 
 async def find_application(shell: api.Shell, services: Sequence[Service]) -> tuple[dict[str, Any], list[str]]:
@@ -41,12 +41,15 @@ async def find_application(shell: api.Shell, services: Sequence[Service]) -> tup
 
 
 def has_health_check(settings: Mapping[str, Any]) -> bool:
-    """It is documented since version 7."""
+    """Whether this installation has Passwork's health check, which is documented since version 7."""
     return bool(settings) and VERSION_6_CONFIG not in settings["equal_files"]
 
 
 def _make_settings(installation: Installation) -> dict[str, Any]:
-    """The defaults are written too, because they apply only with Passwork's health check, which needs a token."""
+    """Return the settings for an installation on the host itself.
+
+    The defaults are written too, because they apply only with Passwork's health check, which needs a token.
+    """
     directory = installation.folder
     if installation.settings_file == VERSION_6_CONFIG:
         return {"directory": directory, "equal_files": [VERSION_6_CONFIG], "cron_command": "run-scheduled-tasks"}
@@ -54,7 +57,10 @@ def _make_settings(installation: Installation) -> dict[str, Any]:
 
 
 def _make_container_settings(directory: PurePosixPath, mounts: Sequence[PurePosixPath]) -> dict[str, Any]:
-    """A path that no container uses is empty, which turns its comparison off."""
+    """Return the settings for Passwork's Docker build.
+
+    A path that no container uses is empty, which turns its comparison off.
+    """
     paths = {
         key: path if any((directory / path).is_relative_to(mount) for mount in mounts) else ""
         for key, path in CONTAINER_PATHS.items()
@@ -102,7 +108,7 @@ async def _describe_missing_files(shell: api.Shell, settings: Mapping[str, Any])
 
 
 async def _find_version_file(shell: api.Shell, settings: Mapping[str, Any]) -> str:
-    """The first of the usual files that has a version number, relative to `directory`; empty: none."""
+    """Return the first of the usual files that has a version number, relative to `directory`, or an empty text."""
     folder = dirname(settings.get("version_file", ""))
     names_by_path = {join(settings["directory"], folder, name): join(folder, name) for name in VERSION_FILES}
     matching = await read_command_stdout(shell, "grep", "-lsE", VERSION_PATTERN, "--", *names_by_path)

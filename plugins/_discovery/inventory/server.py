@@ -8,20 +8,22 @@ from plugins._shared.host.services import Service
 
 
 class ServerServices(api.Immutable, kw_only=True):
-    """What `service` and `size` of a server name."""
+    """The units or containers that the settings `service` and `size` of a server will name."""
 
     services: Sequence[Service]
-    """In the order of their start."""
+    """The units or containers of the server, in the order of their start."""
     application: Service | None
-    """The one that gets the size."""
+    """The service that gets the size."""
     doubt: str = ""
     """Why an operator should choose the application."""
     proposal: tuple[str, ...] = ()
-    """The names that are used unless the operator does."""
+    """The names that are used for the application unless the operator chooses others."""
 
 
 def choose_services(trace: Trace, services: Sequence[Service], chosen: Sequence[str]) -> ServerServices:
-    """`chosen` are the names that an operator has given for the application.
+    """Return the units or containers of a server.
+
+    `chosen` are the names that an operator has given for the application.
 
     A table has one plugin, so a web server of another kind than the application keeps running.
     """
@@ -55,7 +57,10 @@ def choose_services(trace: Trace, services: Sequence[Service], chosen: Sequence[
 
 
 def _propose(trace: Trace) -> Sequence[Service]:
-    """Of several services behind a web server, those that use the database: the others may be unrelated."""
+    """Return the services that most likely are the application.
+
+    Of several services behind a web server, those that use the database count: the others may be unrelated.
+    """
     with_database = [each for each in trace.applications if each in trace.database_users]
     only_candidate = trace.candidates if len(trace.candidates) == 1 else ()
     return with_database or trace.applications or only_candidate or trace.proxies[-1:]
@@ -70,6 +75,6 @@ def _describe_doubt(trace: Trace) -> str:
 
 
 def _runs_tasks_of(service: Service, application: Service) -> bool:
-    """A container for cron gets no requests, but runs the same code."""
+    """Whether a service is the application's container for cron, which gets no requests but runs the same code."""
     is_same_origin = (service.program, service.compose_project) == (application.program, application.compose_project)
     return service.plugin != "systemd" and service.runs_cron and is_same_origin

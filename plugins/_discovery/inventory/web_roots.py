@@ -14,12 +14,15 @@ from plugins._shared.host.services import DEADLINE_S, Service
 from plugins.systemd.configuration_check import prepare_test
 
 LINE_PATTERN = r"(^|[{};])\s*(Document)?root\s"
-"""For grep. Other lines may have secrets, and stay on the host."""
+"""The lines that grep selects. Other lines may have secrets, and stay on the host."""
 ROOT_PATTERN = re.compile(r"""(?:^|[{};])\s*(?:Document)?root\s+(?:"(/[^"]*)"|'(/[^']*)'|(/[^\s;]*))""", re.IGNORECASE)
 
 
 async def list_web_roots(shell: api.Shell, services: Sequence[Service]) -> list[str]:
-    """Only the files that a unit loads are read, because a disabled site may name an old installation."""
+    """Return the document roots of the units that run nginx or Apache.
+
+    Only the files that a unit loads are read, because a disabled site may name an old installation.
+    """
     commands = CommandRunner(shell, DEADLINE_S)
     roots: list[str] = []
     for service in filter(_is_web_server_unit, services):

@@ -20,7 +20,7 @@ SHARING_MAX_AGE_S = 60.0
 
 
 class AccessLog:
-    """The file of one server. Its lines never leave the host, because they may have secrets."""
+    """The access log of one server. Its lines never leave the host, because they may have secrets."""
 
     def __init__(
         self,
@@ -35,13 +35,16 @@ class AccessLog:
         self.check_path = check_path
         """The path of the load balancer's health check; empty if it has none."""
         self.ignored_texts = (*ignored_texts, OTHER_SITE_MARK)
-        """A line with one of these is not that of a client."""
+        """The texts that mark a line as not that of a client."""
         self._site_names = site_names
         self._sharing = Sharing()
         self._sharing_read_s = -math.inf
 
     async def read_sharing(self) -> Sharing:
-        """Whether other sites write into it, by the configuration of the web server. Raises ReadError."""
+        """Return whether and how other sites write into this log, by the web server's configuration.
+
+        Raises ReadError.
+        """
         if time.monotonic() - self._sharing_read_s > SHARING_MAX_AGE_S:
             hosts = await read_virtual_hosts(self.commands, self.path)
             self._sharing = judge_sharing(hosts, self.path, self._site_names, self.ignored_texts)
@@ -54,7 +57,10 @@ class AccessLog:
         return self._sharing.unknown_site_problem
 
     async def find_reading_command(self) -> Sequence[str]:
-        """The command that `logs` uses, so that the same rule for sudo allows it. Raises ReadError."""
+        """Return the command that prints the end of this log, with sudo if this user needs it.
+
+        It is the command that `logs` uses, so that the same rule for sudo allows it. Raises ReadError.
+        """
         if not self.path:
             raise ReadError(NO_LOG_PROBLEM)
         argv = make_tail_argv(self.path)

@@ -26,14 +26,14 @@ from .access_log import NO_LOG_PROBLEM, AccessLog
 from .server_counter import MAX_SILENCE_S, UNREAD_PROBLEM, ServerCounter
 
 READ_INTERVAL_S = 0.85
-"""A little shorter than the usual interval of the polls."""
+"""The time between two reads of the logs: a little shorter than the usual interval of the polls."""
 SUDO_READ_INTERVAL_S = 2.5
-"""A read with sudo gets the whole end of the log, and adds lines to the log of the host."""
+"""A longer interval with sudo, because such a read gets the whole end of the log, and adds lines to the host's log."""
 START_PERIOD_S = 6.0
 """A command that has just started decides within this time, so it reads at the shorter interval."""
 READ_WAIT_S = 1.0
 FIRST_READ_WAIT_S = 3.0
-"""A slower read continues in the background, so that one host cannot make the whole view old."""
+"""How long a poll waits for the reads. A slower one continues in the background, so one host cannot delay the view."""
 MIN_SAMPLE_S = 2.0
 MIN_PEER_SECONDS = 10
 
@@ -48,7 +48,7 @@ class Counters(TypedDict):
 
 
 class ClientCounter:
-    """For one load balancer. `logs` is by the name of the server."""
+    """Counts the clients of one load balancer. `logs` has the access log of each server, by the server's name."""
 
     def __init__(self, logs: Mapping[str, AccessLog]) -> None:
         self._counters = {name: ServerCounter(log) for name, log in logs.items() if log.path}
@@ -58,11 +58,14 @@ class ClientCounter:
         self._reading: api.LogReading | None = None
         self._line_count = 0
         self._names_by_backend: defaultdict[str, set[str]] = defaultdict(set)
-        """With the servers that have left, so that the totals of a backend never fall."""
+        """The servers of each backend, including those that have left, so that its totals never fall."""
         self._ready_since_s: dict[str, float] = {}
 
     async def add_counters(self, view: api.BalancerView, uneven_backends: Collection[str] = ()) -> api.BalancerView:
-        """The view with the counters. Rules 2 and 3 do not apply in `uneven_backends`."""
+        """Return the view with the counters from the logs.
+
+        In `uneven_backends`, no server is compared with its peers.
+        """
         if not self._counters:
             return replace(view, facts=replace(view.facts, log_problem=NO_LOG_PROBLEM))
         first_entries = {entry.server: entry for entry in reversed(view.servers)}
@@ -133,7 +136,7 @@ class ClientCounter:
         return is_unread or (has_clients and reading.latest_s - reading.first_s < MIN_SAMPLE_S)
 
     def _note_state(self, entry: api.PoolMember, view: api.BalancerView) -> None:
-        """Note since when it is ready. At the first view, that may be as late as the last reload."""
+        """Note since when a server is ready. At the first view, that may be as late as the last reload."""
         now_s = time.monotonic()
         uptime_s = view.facts.worker_uptime_s
         self._ready_since_s.setdefault(entry.server, -math.inf if uptime_s is None else now_s - uptime_s)
@@ -163,7 +166,7 @@ class ClientCounter:
         return replace(entry, unseen_clients_reason=self._get_problem(entry))
 
     def _has_no_clients(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> bool:
-        """Rule 2."""
+        """Whether the logs prove that a server gets no clients while a peer does (rule 2 of this module)."""
         counter = self._counters.get(entry.server)
         if counter is None or entry.backup or (counter.problem and not counter.is_late):
             return False
@@ -176,7 +179,7 @@ class ClientCounter:
         return is_due and any(count >= MIN_PEER_SECONDS for count in seconds)
 
     def _may_have_no_clients(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> bool:
-        """Rule 3."""
+        """Whether a peer has clients, and nothing recent shows that this server has any (rule 3 of this module)."""
         counter = self._counters.get(entry.server)
         since_s = max(time.monotonic() - MAX_SILENCE_S, self._ready_since_s[entry.server])
         if entry.admin is not api.Admin.READY or entry.backup or (counter and counter.reached_s > since_s):
@@ -185,7 +188,10 @@ class ClientCounter:
         return any(peer.count_client_seconds(-math.inf, math.inf) for peer in peers if peer)
 
     def _make_route(self, backend: str, pool: Sequence[api.PoolMember]) -> api.BalancerRoute | None:
-        """The backend; None without any log. If one is missing, its errors count, but its successes prove nothing."""
+        """Return the counters of a backend, or None if none of its logs is counted.
+
+        If one log is missing, the backend's errors count, but its successes prove nothing.
+        """
         names = self._names_by_backend[backend]
         names.update(entry.server for entry in pool if entry.server in self._counters)
         if not any(map(self._find_counter, pool)):

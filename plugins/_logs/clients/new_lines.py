@@ -16,7 +16,10 @@ from .access_log import AccessLog
 READ_FUNCTIONS = load_script(__file__, "read_new_lines.sh")
 COUNT_SCRIPT = load_script(__file__, "count_answers.sh")
 MAX_BYTES_PER_READ = 2**20
-"""About 5,000 lines. Of more, the newest are a sample: the shares stay right, and the rates are too low."""
+"""The limit of one read, about 5,000 lines.
+
+If there are more, the newest are a sample: the shares stay right, and the rates are too low.
+"""
 
 
 class NewLines(NamedTuple):
@@ -25,17 +28,17 @@ class NewLines(NamedTuple):
     read_time: int
     known_count: int
     unknown_count: int
-    """The lines that are not in the combined format."""
+    """The number of lines that are not in the combined format."""
     first_time: int
     newest_time: int
     reached_time: int
-    """Of the newest request of a client or a probe; both come through the load balancer."""
+    """The time of the newest request of a client or a probe; both come through the load balancer."""
     failed_check_time: int
-    """Of the newest health check of the load balancer that has failed."""
+    """The time of the newest health check of the load balancer that has failed."""
     unknown_site_time: int
-    """Of the newest request that may be one of the application, or of another site."""
+    """The time of the newest request that may be one of the application, or of another site."""
     served: int
-    """This count and the following ones are those of clients."""
+    """The number of requests that were served. This count and the four after it include only clients."""
     redirected: int
     refused: int
     failed: int
@@ -43,7 +46,7 @@ class NewLines(NamedTuple):
     client_times: frozenset[int]
     """The seconds of the last two minutes in which a client was answered."""
     has_gap: bool
-    """The lines do not continue those of the previous read."""
+    """Whether the lines do not continue those of the previous read."""
 
     @property
     def traffic(self) -> api.Traffic:
@@ -57,7 +60,7 @@ class NewLines(NamedTuple):
 
 
 class NewLineReader:
-    """Keeps the position in one log."""
+    """Reads the new lines of one log, and keeps the position between two reads."""
 
     def __init__(self, log: AccessLog) -> None:
         self._log = log
@@ -69,7 +72,10 @@ class NewLineReader:
         return "sudo" in self._reading_command[:1]
 
     async def read(self) -> NewLines:
-        """The new lines. After a ReadError it starts anew, because a rotation may have changed who can read."""
+        """Return the numbers of the new lines.
+
+        After a ReadError the reader starts anew, because a rotation may have changed who can read.
+        """
         try:
             self._reading_command = self._reading_command or await self._log.find_reading_command()
             return await self._count()

@@ -22,7 +22,10 @@ from .access_log import AccessLog
 from .new_lines import NewLineReader, NewLines
 
 MAX_SILENCE_S = 12.0
-"""Longer than the longest pause between two health checks of an idle console."""
+"""The age at which a log is no longer current.
+
+It exceeds the longest pause between health checks of an idle console.
+"""
 MAX_READ_PAUSE_S = 30.0
 MAX_RETRY_PAUSE_S = 60.0
 CLIENT_MEMORY_S = 120.0
@@ -40,16 +43,16 @@ class ServerCounter:
         self.line_count = 0
         self.has_read_failed = False
         self.retry_s = -math.inf
-        """After a failed read: when the next one is due."""
+        """When the next read is due after a failed one."""
         self.complete_until_s = -math.inf
         """The time of the newest line."""
         self.unreached_since_s = -math.inf
-        """From here until `complete_until_s`, the log has no request of a client or a probe."""
+        """The start of the period, up to `complete_until_s`, in which the log has no request of a client or a probe."""
         self.reached_s = -math.inf
         """The time of the newest request of a client or a probe."""
         self.failed_check_s = -math.inf
         self.is_late = False
-        """Its only problem is the age of its lines."""
+        """Whether the only problem of the log is the age of its lines."""
         self._problem = UNREAD_PROBLEM
         self._read_s = -math.inf
         self._retry_pause_s = 1.0
@@ -66,11 +69,11 @@ class ServerCounter:
         return self._problem or (f"{self.log.path} was not read in time" if is_overdue else "")
 
     def count_client_seconds(self, since_s: float, until_s: float) -> int:
-        """In how many seconds of this period, and of the last CLIENT_MEMORY_S, it has answered a client."""
+        """Count the seconds of this period in which the server answered a client, at most CLIENT_MEMORY_S ago."""
         return sum(since_s < each + self._clock_offset_s <= until_s for each in self._client_times)
 
     async def read(self) -> None:
-        """Add the new lines. Never raises."""
+        """Read the new lines, and add them to the totals. A failed read becomes the `problem`, and is not raised."""
         try:
             lines = await self.reader.read()
         except ReadError as problem:
@@ -104,7 +107,10 @@ class ServerCounter:
             self.unreached_since_s = max(self.unreached_since_s, since_time + offset_s)
 
     def _note_doubts(self, lines: NewLines, now_s: float) -> None:
-        """Rule 5. After a gap, lines in another format may be old, or cut off."""
+        """Suspend the counting if lines of clients may have been left out (rule 5 of this module).
+
+        After a gap, lines in another format do not suspend it: they may be old, or cut off.
+        """
         if lines.unknown_site_time:
             self._doubt = self.log.unknown_site_problem
             self._doubt_until_s = lines.unknown_site_time + self._clock_offset_s + DOUBT_DURATION_S
@@ -113,7 +119,7 @@ class ServerCounter:
             self._doubt_until_s = now_s + DOUBT_DURATION_S
 
     def _add(self, lines: NewLines, now_s: float) -> None:
-        """Apply the rules of this module."""
+        """Add the lines to the totals if the log shows the present. Otherwise, note why it does not."""
         is_first_read = now_s - self._read_s > MAX_READ_PAUSE_S
         was_current = self._is_current and not is_first_read
         has_known_format = lines.known_count >= lines.unknown_count

@@ -15,7 +15,7 @@ HEAD_PATTERN = re.compile(
 
 
 def _parse(record: Record) -> Iterator[LogEntry]:
-    """Only the status decides the level, because the client writes most of the line."""
+    """Yield the entry of one request. Only the status decides the level, because the client writes most of the line."""
     status = record.head["status"]
     request = record.head["request"].partition("?")[0].partition(" HTTP/")[0]
     is_failure = status.startswith("5")

@@ -20,7 +20,7 @@ FIELDS_PATTERN = re.compile(
 )
 PEER_PATTERN = re.compile(r"(?<!\S)[\w.-]++:\d++")
 CRASH_PATTERN = re.compile(r"\bexit signal ")
-"""A worker that a signal has ended is only a notice. Apache does not log the signals with which it ends one itself."""
+"""Apache logs a crashed worker only as a notice. It does not log the signals with which it ends one itself."""
 STDERR_CODE = "AH01071"
 ESCAPE_PATTERN = re.compile(r'\\([nt"\\])')
 ESCAPED_CHARACTERS = {"n": "\n", "t": "\t", '"': '"', "\\": "\\"}
@@ -55,7 +55,10 @@ def _unescape(text: str) -> str:
 
 
 def _is_explanation(record: Record, line: Line) -> bool:
-    """At the start, the place of an error and its reason are two lines."""
+    """Whether a line is the reason for the error before it.
+
+    At its start, Apache prints place and reason as two lines.
+    """
     return not record.head["time"] and record.lines[-1].endswith(":")
 
 

@@ -28,14 +28,14 @@ FORMATS = (
     *(nginx.ERROR, mongod.RECORD, apache.ERROR, php_fpm.MESSAGE, php_fpm.SLOW_REQUEST, php.MESSAGE, monolog.LINE),
     *(haproxy.ALERT, haproxy.CONNECTION, access.REQUEST, json_lines.OBJECT),
 )
-"""They are recognized in any log."""
+"""The formats that are recognized in any log."""
 FORMAT_BY_SOURCE = {
     "haproxy": haproxy.MESSAGE,
     "keepalived": keepalived.MESSAGE,
     "kernel": kernel.MESSAGE,
     "systemd": journal.SYSTEMD,
 }
-"""For lines that have no head of their own."""
+"""The format of a line that matches none of FORMATS, by the program that has written it."""
 MAX_RECORD_LINES = 200
 MAX_RECORD_DURATION = timedelta(seconds=1)
 
@@ -46,7 +46,10 @@ def parse_lines(lines: Iterable[Line], clock: HostClock) -> list[LogEntry]:
 
 
 def _join_lines(lines: Iterable[Line], clock: HostClock) -> list[Record]:
-    """The lines of several processes may alternate, so each process continues its own last record."""
+    """Join lines to records.
+
+    The lines of several processes may alternate, so each process continues its own last record.
+    """
     records: list[Record] = []
     last_records: dict[tuple[str, str], Record] = {}
     for wrapped in lines:
@@ -67,7 +70,10 @@ def _join_lines(lines: Iterable[Line], clock: HostClock) -> list[Record]:
 
 
 def _start_record(line: Line, clock: HostClock, previous_at: datetime) -> Record:
-    """The time of a log service comes first, because it has a zone and no client can write it."""
+    """Return the record that begins with this line.
+
+    The time of a log service is preferred, because it has a zone and no client can write it.
+    """
     lines = line.text.split("\n")
     log_format, head = _find_format(lines[0], line.source)
     at = line.at
@@ -103,7 +109,10 @@ def _is_continuation(last: Record, record: Record) -> bool:
 
 
 def _date_first_records(records: list[Record]) -> list[Record]:
-    """Lines before the first time stamp get its time. The rest of an entry, which may begin in a secret, is dropped."""
+    """Give the records before the first time stamp its time, and return the records to keep.
+
+    The rest of an entry whose beginning was not read is dropped, because it may begin in a secret.
+    """
     count = next((index for index, record in enumerate(records) if record.has_time), 0)
     if not count:
         return records

@@ -26,6 +26,9 @@ def add_exceptions(message: str, chain: Sequence[LoggedException]) -> str:
 
 
 def format_exception(class_name: str, text: str, place: str) -> str:
-    """`RuntimeException: no session in index.php:15`. Namespace and directory would push the reason off a card."""
+    """Return a text such as `RuntimeException: no session in index.php:15`.
+
+    Namespace and directory are left out, because they would push the reason off a card.
+    """
     message = ": ".join(filter(None, (class_name.rpartition("\\")[2], text)))
     return f"{message} in {place.rpartition('/')[2]}" if place else message

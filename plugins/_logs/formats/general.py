@@ -17,7 +17,7 @@ LEVEL_PATTERN = re.compile(
     r"(?:\[[^\]]{0,60}\] ++|[\w.]++ - |[\w.-]++: |\d++ ){0,3}?"
     rf"(?:(?i:\[({NAMES}) *+\]|({NAMES}):|level=({NAMES})\b)|({NAMES.upper()})\b)[ :|-]*+"
 )
-"""Only at the beginning, after a process, thread or logger: later words may come from a client."""
+"""A level at the beginning of a line, after a process, thread or logger. Later words may come from a client."""
 TRACEBACK_START = "Traceback (most recent call last):"
 USAGE_HINT_PATTERN = re.compile(r"[Tt]ry '\S++ --help'")
 CONTINUATION_PATTERN = re.compile(
@@ -28,7 +28,7 @@ EXCEPTION_PATTERN = re.compile(
     r'(?:Caused by: |Exception in thread "[^"]*+" )?(?>(?:\w++[.\\])*)(?P<exception>\w+(?:Error|Exception)(?::.*|$))'
 )
 SYNTAX_ERROR_PLACE_PATTERN = re.compile(r'  File "(?:[^"/]*+/)*+(?P<file>[^"]++)", line (?P<line>\d++)')
-"""Unlike a frame of a traceback, it names no function."""
+"""The place of a syntax error in Python. Unlike a frame of a traceback, it names no function."""
 
 
 def split_level(text: str) -> tuple[Level | None, str]:
@@ -51,7 +51,7 @@ def _parse(record: Record) -> Iterator[LogEntry]:
 
 
 def _find_exception(lines: list[str]) -> str:
-    """The last one: in Java the original cause, and in Python the one that was not handled."""
+    """Return the last exception in these lines: in Java the original cause, and in Python the unhandled one."""
     for index, line in reversed(list(enumerate(lines))):
         if found := EXCEPTION_PATTERN.match(line):
             return found["exception"] + _describe_syntax_error_place(lines[:index])
@@ -59,14 +59,20 @@ def _find_exception(lines: list[str]) -> str:
 
 
 def _describe_syntax_error_place(earlier_lines: list[str]) -> str:
-    """` (shop.conf, line 7)`. Python prints the place above the exception, before the indented source line."""
+    """Return the place of a syntax error, such as ` (shop.conf, line 7)`, or an empty text.
+
+    Python prints the place above the exception, before the indented source line.
+    """
     line = next((line for line in reversed(earlier_lines) if not line.startswith("    ")), "")
     place = SYNTAX_ERROR_PLACE_PATTERN.fullmatch(line)
     return f" ({place['file']}, line {place['line']})" if place else ""
 
 
 def _is_traceback(record: Record, line: Line) -> bool:
-    """A traceback follows the error that announces it. In Python it ends with a line that is not indented."""
+    """Whether a line belongs to the traceback of this record.
+
+    A traceback follows the error that announces it. In Python it ends with a line that is not indented.
+    """
     last = record.lines[-1]
     if last.startswith(" "):
         return TRACEBACK_START in record.lines and not line.text.startswith(("[", *"0123456789"))

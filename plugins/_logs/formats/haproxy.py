@@ -19,7 +19,7 @@ SESSION_PATTERN = re.compile(
     r'(?: ?"(?P<method>[A-Z]++) (?:https?://[^/\s]*+)?(?P<path>[^\s?"]*+))?'
 )
 SLOW_TIMERS_PATTERN = re.compile(r"(?:[^/]++/){3}\d{4,}/")
-"""The fourth timer is how many milliseconds the server took to answer."""
+"""The timers of a request that took the server a second or more. The fourth timer has that time in milliseconds."""
 STATE_PATTERN = re.compile(
     r"(?:(?:Backup )?Server|Health check for (?:backup )?server) [^\s/]++/(?P<server>[^\s,]++) "
     r"(?P<down>is DOWN|failed|is going DOWN for maintenance \()?"  # maintenance with a reason is its own decision
@@ -39,12 +39,12 @@ CAUSES = {
     "c": "the client timed out",
     "s": "the server timed out",
 }
-"""By the first letter of the termination state."""
+"""Why a session has ended, by the first letter of its termination state."""
 FAILURE_CAUSES = "SsRID"
 CUSTOM_FAILURE_PATTERN = re.compile(
     rf"^\S++ [^\s/]++/\S++ (?:[\d+-]++/[\d/+-]++ )?5\d\d \+?\d| [{FAILURE_CAUSES}][RQCHDLT](?:[A-Z-]{{2}})?(?: |$)"
 )
-"""In a custom `log-format`: a status of 5xx in its usual place, or the termination state of a failure."""
+"""A failure in a custom `log-format`: a status of 5xx in its usual place, or the termination state of a failure."""
 PHASES = {
     "R": "before the request was complete",
     "Q": "in the queue",
@@ -54,11 +54,11 @@ PHASES = {
     "L": "at the end of the transfer",
     "T": "in the tarpit",
 }
-"""By its second letter."""
+"""When a session has ended, by the second letter of its termination state."""
 
 
 def is_copy(record: Record, following: Record) -> bool:
-    """HAProxy prints an alert on stderr, without a time, and then logs it."""
+    """Whether both records are the same alert. HAProxy prints an alert on stderr, without a time, and then logs it."""
     is_pair = record.format is ALERT and following.format is MESSAGE
     return is_pair and record.summary.replace("'", "") == following.summary.replace("'", "")
 
@@ -113,7 +113,7 @@ def _describe_end(state: str, server: str) -> str:
 
 
 def _mask_captures(session: re.Match[str]) -> str:
-    """Captured headers and cookies have no names by which they could be masked later."""
+    """Return the line with its captured headers and cookies masked. They have no names by which to mask them later."""
     text = session.string
     for group, mask in (("headers", " {***} "), ("cookies", "*** ***")):
         if session[group] not in (None, "- -"):

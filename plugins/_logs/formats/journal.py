@@ -21,7 +21,7 @@ UNIT_STATE_PATTERN = re.compile(
 
 
 def list_journal_lines(text: str, source: str) -> Iterator[Line]:
-    """What is not a complete record, such as a hint of journalctl, is left out."""
+    """Yield the line of each JSON record. What is not a complete record, such as a hint of journalctl, is left out."""
     for row in text.split("\n"):
         try:
             fields = json.loads(row)
@@ -37,7 +37,10 @@ def list_journal_lines(text: str, source: str) -> Iterator[Line]:
 
 
 def _decode(value: object) -> str:
-    """A field is a text, a list of bytes if it is not printable, or a list of its values if it is repeated."""
+    """Return a field of the journal as text.
+
+    A field is a text, a list of bytes if it is not printable, or a list of its values if it is repeated.
+    """
     if isinstance(value, list) and value:
         return bytes(value).decode(errors="backslashreplace") if isinstance(value[0], int) else _decode(value[0])
     return "" if value is None else str(value)

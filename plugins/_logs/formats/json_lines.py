@@ -18,7 +18,7 @@ CUT_MESSAGE_PATTERN = re.compile(r'\{"(?:message|msg)": ?"((?>(?:\\.|[^"])*))')
 
 
 def decode(text: str) -> dict[str, Any]:
-    """The fields; of a line that was cut, only a message at its beginning."""
+    """Return the fields of a JSON line. Of a line that was cut, return only a message at its beginning."""
     try:
         return dict(json.loads(text)) if text.startswith("{") else {}
     except ValueError, RecursionError:
@@ -31,7 +31,10 @@ def find_time(text: str, clock: HostClock) -> datetime | None:
 
 
 def parse_message(fields: Mapping[str, Any]) -> tuple[Level, str]:
-    """Of the other fields, only an exception or an error is used, because they may contain data."""
+    """Return the level and the message.
+
+    Of the other fields, only an exception or an error is used, because they may contain data.
+    """
     message = _get_text(fields, "message", "msg")
     match fields:
         case {"context": {"exception": {"class": str(), "message": str()} as exception}}:
@@ -75,7 +78,10 @@ def _is_closed(text: str) -> bool:
 
 
 def _is_rest(record: Record, line: Line) -> bool:
-    """PHP-FPM and log services split a long line. Only with a process ID is it known whose rest a line is."""
+    """Whether a line is the rest of this record.
+
+    PHP-FPM and log services split a long line. Only with a process ID is it known whose rest a line is.
+    """
     return bool(line.process) and not _is_closed("".join(record.lines)) and not CUT_MESSAGE_PATTERN.match(line.text)
 
 

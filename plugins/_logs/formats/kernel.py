@@ -20,7 +20,7 @@ def _parse(record: Record) -> Iterator[LogEntry]:
 
 
 def _is_dump(record: Record, line: Line) -> bool:
-    """Stack, registers and memory follow a message as dozens of warnings."""
+    """Whether a line belongs to the stack, registers and memory that follow a message as dozens of warnings."""
     is_in_dump = len(record.lines) > 1 and line.level == "warning" and guess_level(line.text) == "info"
     return is_in_dump or bool(DUMP_START_PATTERN.match(line.text))
 

@@ -28,7 +28,10 @@ def parse_level(name: str) -> Level:
 
 
 def guess_level(text: str, stated: Level = "info") -> Level:
-    """A log service states `info` for everything that a program prints, so then the words decide."""
+    """Return the stated level or, for `info`, the level that the words of the text suggest.
+
+    A log service states `info` for everything that a program prints.
+    """
     if stated != "info":
         return stated
     beginning = text[:MAX_SEARCHED_LENGTH]

@@ -20,7 +20,7 @@ HEAD_PATTERN = re.compile(
     r'(?:, *+"id": ?(?P<id>\d++))?(?:, *+"svc": ?"[^"]*+")?(?:, *+"ctx": ?"(?P<thread>[^"]*+)")?'
     r'(?:, *+"msg": ?"(?P<title>(?>(?:\\.|[^"])*)))?'
 )
-"""All that is used of a record that was cut."""
+"""The first fields of a record. They are all that is used of a record that was cut."""
 FRAME_PATTERN = re.compile(r'"attr":\{"(?:bt|frame)":')
 FUNCTION_PATTERN = re.compile(r'"frame":\{[^{}]*"[Cs]":"([^"]*+)"')
 LEVEL_BY_SEVERITY: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
@@ -36,20 +36,23 @@ BACKGROUND_THREADS = (
     "monitoring-keys",
     "QueryAnalysis",
 )
-"""They report errors after every start, stop and election."""
+"""The threads that report errors after every start, stop and election."""
 CANCELLATION_ERRORS = ("AuthenticationAbandoned", "ClientDisconnect")
-"""The client no longer wants the answer. PHP's driver abandons a login each time that it looks for the Primary."""
+"""The errors of a client that no longer wants the answer.
+
+PHP's driver abandons a login each time that it looks for the Primary.
+"""
 FATAL_OUTPUT_IDS = ("6384300", "4757800", "31430", "31431")
 """The records that wrap what a process prints while it ends, and while it collects its backtrace."""
 WIREDTIGER_PANIC = -31804
 WIREDTIGER_PLACE_PATTERN = re.compile(r"\A.{0,300}?\b__\w++(?:\([^:]{0,200}\))?(?::|, )\d++: ?")
 PLACEHOLDER_PATTERN = re.compile(r"\{(\w++)\}")
-"""Older titles name an attribute in place of its value."""
+"""A `{name}` in an older title, which stands for the value of that attribute."""
 CAUSE_SEPARATOR = " :: caused by :: "
 MIN_SLOW_MS = 100
-"""mongod's default. It also logs some faster operations, such as those that the profiler samples."""
+"""mongod's default for a slow operation. It also logs some faster ones, such as those that the profiler samples."""
 MIN_SCANNED_DOCUMENTS = 10_000
-"""Where `slowms` is lower, such a scan is a warning whatever its duration."""
+"""A logged scan of this many documents is a warning whatever its duration, which matters where `slowms` is lower."""
 MAX_SHOWN_DEPTH = 2
 
 
@@ -101,7 +104,10 @@ def _find_text(attributes: Mapping[str, Any], names: tuple[str, ...]) -> str:
 
 
 def _find_error(attributes: Mapping[str, Any]) -> str:
-    """A `status` that is one plain word, such as `successful`, is a state and no error."""
+    """Return the error text of a record, or an empty text.
+
+    A `status` that is one plain word, such as `successful`, is a state and no error.
+    """
     status = _find_text(attributes, ("status",))
     is_state = status.isidentifier() and status.islower() and guess_level(status) == "info"
     return _find_text(attributes, ERROR_ATTRIBUTES) or ("" if is_state else status)
@@ -121,7 +127,10 @@ def _is_failure(head: Mapping[str, str], title: str, error: str) -> bool:
 
 
 def _describe_event(title: str, attributes: Mapping[str, Any], error: str) -> str:
-    """mongod puts the cause last, where a card would cut it off."""
+    """Return the message of a record that is no operation, with its original cause first.
+
+    mongod puts the cause last, where a card would cut it off.
+    """
     reason = error or _find_text(attributes, EXPLAINING_ATTRIBUTES)
     filled = PLACEHOLDER_PATTERN.sub(lambda found: str(attributes.get(found[1], found[0])), title)
     if filled != title:
@@ -149,7 +158,10 @@ def _describe_operation(title: str, attributes: Mapping[str, Any], error: str) -
 
 
 def _is_slow(attributes: Mapping[str, Any]) -> bool:
-    """Monitoring, replication and change streams wait on purpose."""
+    """Whether an operation was slow, or scanned many documents.
+
+    Monitoring, replication and change streams wait on purpose.
+    """
     match attributes:
         case {"command": {"maxAwaitTimeMS": _}} | {"ns": "local.oplog.rs", "command": {"getMore": _}}:
             return False
@@ -163,7 +175,7 @@ def _is_slow(attributes: Mapping[str, Any]) -> bool:
 
 
 def _is_routine(head: Mapping[str, str], document: _Document, error: str, message: str) -> bool:
-    """Records about other members, those of every start, and those that only say that the process ends."""
+    """Whether a record is routine: about other members, part of every start, or only saying that the process ends."""
     if "startupWarnings" in document.tags or document.attr.get("error") == WIREDTIGER_PANIC:
         return True
     if head["severity"] in ("F", "E"):
@@ -178,7 +190,7 @@ def _is_routine(head: Mapping[str, str], document: _Document, error: str, messag
 
 
 def _format_attributes(attributes: Mapping[str, Any], parents: tuple[str, ...] = ()) -> Iterator[str]:
-    """`NAME=VALUE`, because JSON would be masked as a document."""
+    """Yield each attribute as `NAME=VALUE`, because JSON would be masked as a document."""
     for name, value in attributes.items():
         path = (*parents, name)
         if not isinstance(value, dict):
@@ -190,7 +202,10 @@ def _format_attributes(attributes: Mapping[str, Any], parents: tuple[str, ...] =
 
 
 def _is_frame_or_rest(record: Record, line: Line) -> bool:
-    """Each frame of a backtrace is a record of its own, and a log service splits a long record."""
+    """Whether a line continues this record.
+
+    Each frame of a backtrace is a record of its own, and a log service splits a long record.
+    """
     if head := HEAD_PATTERN.match(line.text):
         return bool(FRAME_PATTERN.match(line.text, head.end() + len('",')))
     return not record.lines[-1].endswith("}")

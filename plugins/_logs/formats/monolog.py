@@ -20,7 +20,7 @@ ESCAPE_PATTERN = re.compile(r'\\(["\\/])')
 
 
 def parse_message(level_name: str, text: str) -> tuple[Level, str]:
-    """Of the context, only the exception is used."""
+    """Return the level and the message of an entry. Of its context, only the exception is used."""
     message = CONTEXT_PATTERN.split(text.partition("\n")[0], maxsplit=1)[0]
     if exception := EXCEPTION_PATTERN.search(text):
         causes = CAUSE_PATTERN.finditer(text, exception.start())

@@ -19,11 +19,11 @@ CONTEXT_PATTERN = re.compile(
     r'(?P<client>[^\s,]++), server: [^\s,]*+(?:, request: "(?P<method>[A-Z]++) (?P<path>[^\s?]++)\S*+ HTTP/[\d.]++")?'
     r'(?:, subrequest: "[^"]*+")?(?:, upstream: "(?:\w++://)?(?P<upstream>unix:[^:"]++|[^/"]++))?'
 )
-"""Only in this order, so that the Host and the referrer, which follow, cannot add a field."""
+"""The fields after a message. They match only in this order, so that the Host and the referrer cannot add one."""
 STDERR_START = 'FastCGI sent in stderr: "'
 STDERR_END_PATTERN = re.compile(r'"(?: while [a-z ]*+)?$')
 CUT_ENTRY_BYTES = 2040
-"""nginx cuts an entry at 2,048 bytes."""
+"""The size from which an entry may have been cut. nginx cuts at 2,048 bytes."""
 
 
 def _parse(record: Record) -> Iterator[LogEntry]:
@@ -55,7 +55,10 @@ def _parse(record: Record) -> Iterator[LogEntry]:
 
 
 def _is_inside_quotation(record: Record, line: Line) -> bool:
-    """nginx quotes the decoded path, in which a client can put a line break and the head of an entry."""
+    """Whether a line continues an open quotation of this record.
+
+    nginx quotes the decoded path, in which a client can put a line break and the head of an entry.
+    """
     if not record.head["connection"] or CONTEXT_START in record.lines[-1] or record.summary.startswith(STDERR_START):
         return False
     size = len("\n".join(record.lines).encode(errors="replace"))

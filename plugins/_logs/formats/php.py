@@ -35,7 +35,7 @@ MAX_CONTEXT_LENGTH = 1000
 
 
 def parse_stderr(record: Record, output: str, *, context: str = "", request: str = "") -> Iterator[LogEntry]:
-    """One entry for each message of a request, so that a steady notice cannot hide a new exception."""
+    """Yield one entry for each PHP message of a request, so that a steady notice cannot hide a new exception."""
     first, *messages = SEPARATOR_PATTERN.split(output)
     if exception := EXCEPTION_PATTERN.search(first):
         messages.insert(0, f"PHP Fatal error:  {first[exception.start() :]}")
@@ -52,7 +52,10 @@ def parse_stderr(record: Record, output: str, *, context: str = "", request: str
 
 
 def _parse_message(text: str) -> tuple[Level, str]:
-    """Of a chain of exceptions, PHP prints the original cause first."""
+    """Return the level and the short text of one message.
+
+    Of a chain of exceptions, PHP prints the original cause first.
+    """
     kind = KIND_PATTERN.match(text)
     if not kind:
         return _parse_application_message(text)
@@ -67,7 +70,7 @@ def _parse_message(text: str) -> tuple[Level, str]:
 
 
 def _parse_application_message(text: str) -> tuple[Level, str]:
-    """What an application passes to `error_log()` is a warning, unless it states its level."""
+    """Return level and text of what an application has passed to `error_log()`: a warning, unless it states a level."""
     if NO_MESSAGE_PATTERN.match(text):
         return "info", text
     if head := monolog.HEAD_PATTERN.match(text):

@@ -39,7 +39,7 @@ def _parse(record: Record) -> Iterator[LogEntry]:
 
 
 def _parse_slow_request(record: Record) -> Iterator[LogEntry]:
-    """The first frame is the call in which the request waits."""
+    """Yield the entry of a slow request. Its first frame is the call in which the request waits."""
     frame = SLOW_FRAME_PATTERN.search(record.body)
     place = f" in {frame[1]} at {frame[2].rpartition('/')[2]}" if frame else ""
     yield record.make_entry("warning", f"{record.head['pool']} slow request{place}", source=SOURCE)

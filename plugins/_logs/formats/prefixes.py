@@ -11,7 +11,7 @@ ZONED_TIME = rf"\d{{4}}-\d\d-\d\dT{TIME_OF_DAY}(?:Z|[+-]\d\d:?\d\d)"
 CONTAINER_PATTERN = re.compile(
     r"(?:[\w.-]++ ++\| )?(?P<time>\d{4}-\d\d-\d\dT[\d:]{8}\.\d{7,9}(?:Z|[+-]\d\d:\d\d))(?: std(?:out|err) [FP])?(?: |$)"
 )
-"""Only container engines write nanoseconds."""
+"""The prefix of a container engine. It is recognized by its nanoseconds, which only container engines write."""
 SYSLOG_PATTERN = re.compile(
     rf"(?:<(?P<priority>\d{{1,3}})>)?(?P<time>{SYSLOG_TIME}|{ZONED_TIME}) (?:(?P<host>[\w.-]++) )?"
     r"(?P<program>[\w./()@-]++)(?:\[(?P<process>\d++)\])?:(?: |$)"
@@ -46,7 +46,10 @@ def remove_prefixes(text: str, source: str, clock: HostClock) -> Line:
 
 
 def _names_program(prefix: re.Match[str]) -> bool:
-    """`TIME ERROR db: text` and `TIME PHP Warning: text` only look like `TIME HOST PROGRAM: text`."""
+    """Whether a match really is a prefix of syslog.
+
+    `TIME ERROR db: text` and `TIME PHP Warning: text` only look like `TIME HOST PROGRAM: text`.
+    """
     if prefix["process"]:
         return True
     return all(word and word.lower() not in LEVEL_BY_NAME for word in prefix.group("host", "program"))

@@ -29,7 +29,7 @@ class Record:
     lines: list[str]
     at: datetime
     has_time: bool
-    """False if `at` is taken from a neighbour."""
+    """Whether the record has a time of its own. Otherwise, `at` is taken from a neighbour."""
 
     @property
     def body(self) -> str:

@@ -14,7 +14,7 @@ C_TIME = rf"[A-Z][a-z]{{2}} {SYSLOG_TIME} \d{{4}}"
 DAY_FIRST_PATTERN = re.compile(r"(?P<day>\d\d)\W(?P<month>\w{3})\W(?P<year>\d{4}).(?P<time>\S+) ?(?P<zone>.*)")
 MONTH_FIRST_PATTERN = re.compile(r"(?:\w{3} )?(?P<month>\w{3}) +(?P<day>\d+) (?P<time>\S+) ?(?P<year>\d*)(?P<zone>)")
 PLAUSIBLE_YEARS = range(1970, 3000)
-"""Calculations with other times could overflow."""
+"""The years that a time stamp may have. Calculations with other times could overflow."""
 
 
 class HostClock:
@@ -48,7 +48,10 @@ class HostClock:
         return tomorrow.year if (month, day) <= (tomorrow.month, tomorrow.day) else tomorrow.year - 1
 
     def _to_utc(self, iso_time: str, zone_name: str = "") -> datetime:
-        """In the hour that repeats when summer time ends, the later time counts unless it is in the future."""
+        """Return a time in UTC.
+
+        In the hour that repeats when summer time ends, the later time counts unless it is in the future.
+        """
         at = datetime.fromisoformat(iso_time + zone_name if zone_name.startswith(("+", "-")) else iso_time)
         if at.tzinfo:
             return at.astimezone(UTC)

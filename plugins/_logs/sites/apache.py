@@ -14,7 +14,7 @@ from .virtual_host import FLAG_MARK, PLACEHOLDER_NAMES, LogVariables, VirtualHos
 PASSING_DIRECTIVES = ("proxypass", "proxypassmatch", "wsgiscriptalias", "jkmount")
 SETTINGS = ("include", "servername", "serveralias", "customlog", "globallog", "logformat", "documentroot", "redirect")
 LINE_PATTERN = rf"^\s*(</?virtualhost|rewriterule|rewritecond.*{FLAG_MARK}|{'|'.join(SETTINGS + PASSING_DIRECTIVES)})"
-"""For grep. Other lines may have secrets, and stay on the host."""
+"""The lines that grep selects. Other lines may have secrets, and stay on the host."""
 WELCOME_PAGE_FOLDER = "/var/www/html"
 LOG_VARIABLES = LogVariables(
     any=r"%[<>!,0-9]*(?:\{[^}]*\})?[<>]?(?:\^[a-z])?[a-zA-Z%]",
@@ -27,7 +27,10 @@ Section = defaultdict[str, list[list[str]]]
 
 
 def list_apache_hosts(texts: Mapping[str, str], root: str, log_path: str) -> Iterator[VirtualHost]:
-    """The main file is the first text. A virtual host without a log of its own writes into those of the main server."""
+    """Yield the virtual hosts that write into the log at `log_path`. `texts` has the main file first.
+
+    A virtual host without a log of its own writes into those of the main server.
+    """
     main, *sections = _list_sections(texts, root)
     taken_addresses: set[str] = set()
     for section in sections:
@@ -64,7 +67,10 @@ def _list_sections(texts: Mapping[str, str], root: str) -> list[Section]:
 
 
 def _is_same_file(value: str, log_path: str) -> bool:
-    """A variable may stand for anything. A relative path usually leads through a link, such as `logs` on RHEL."""
+    """Whether a path in the configuration may mean this log.
+
+    A variable may stand for anything. A relative path usually leads through a link, such as `logs` on RHEL.
+    """
     pattern = re.sub(r"\$\{\w+\}", "*", normpath(value))
     return fnmatchcase(log_path, pattern if pattern.startswith(("/", "*")) else f"*/{basename(pattern)}")
 
@@ -75,6 +81,7 @@ def _list_names(section: Section) -> tuple[str, ...]:
 
 
 def _identify_application(section: Section) -> tuple[str, ...]:
+    """Return the addresses or folders that a virtual host's answers come from; none for a redirect or default page."""
     targets = [words[:2][-1] for directive in PASSING_DIRECTIVES for words in section[directive]]
     rules = [words for words in section["rewriterule"] if "://" in "".join(words[1:2])]
     targets += (words[1] for words in rules if PROXY_FLAG_PATTERN.search(words[-1]))

@@ -15,7 +15,7 @@ from .virtual_host import VirtualHost
 
 FIND_SCRIPT = load_script(__file__, "find_configurations.sh")
 RHEL_APACHE_FILE = "/conf/httpd.conf"
-"""Its includes begin at the folder above."""
+"""The end of the path of RHEL's main file, whose includes are relative to the folder above `conf`."""
 USUAL_FILES = (
     *(f"nginx {path}" for path in NGINX.config_patterns),
     *(f"apache {path}" for path in APACHE.config_patterns),
@@ -23,7 +23,7 @@ USUAL_FILES = (
 
 
 async def read_virtual_hosts(commands: CommandRunner, log_path: str) -> list[VirtualHost]:
-    """Those that write into this log. Raises ReadError if the host does not answer."""
+    """Return the virtual hosts that write into this log. Raises ReadError if the host does not answer."""
     output = (await commands.run(("sh", "-c", FIND_SCRIPT, "sh", *USUAL_FILES))).stdout
     mains = re.findall(r"^(nginx|apache) (/.*)", output, re.MULTILINE)
     found = await api.run_together(*(_read_hosts(commands, program, main, log_path) for program, main in mains))

@@ -8,10 +8,10 @@ from plugins._shared.web_servers.nginx_blocks import Block, list_blocks, list_pa
 from .virtual_host import FLAG_MARK, PLACEHOLDER_NAMES, LogVariables, VirtualHost, find_name_position, suggest_own_log
 
 LINE_PATTERN = r"^\s*[^#[:space:]]"
-"""For grep. A directive can have several lines, so all but the comments are needed."""
+"""The lines that grep selects: all but the comments, because a directive can have several lines."""
 DEFAULT_LOG = "/var/log/nginx/access.log"
 WELCOME_PAGE_FOLDER = "/usr/share/nginx/html"
-"""On RHEL, the package of PHP-FPM adds a `fastcgi_pass` to the default server with this page."""
+"""The folder of nginx's default page. On RHEL, the package of PHP-FPM adds a `fastcgi_pass` to that server."""
 LOG_VARIABLES = LogVariables(
     any=r"\$\{\w+\}|\$\w+",
     site_name=r"\$\{?(host|http_host|server_name)\}?",
@@ -20,7 +20,10 @@ LOG_VARIABLES = LogVariables(
 
 
 def list_nginx_hosts(texts: Mapping[str, str], log_path: str) -> Iterator[VirtualHost]:
-    """The main file is the first text. Raises ParseError."""
+    """Yield the `server` blocks that write into the log at `log_path`.
+
+    `texts` has the main file first. Raises ParseError.
+    """
     blocks = list_blocks(texts)
     servers = [block for block in blocks if block.name == "server" and block.is_inside("http")]
     defaults = _find_default_servers(servers)
@@ -41,7 +44,7 @@ def list_nginx_hosts(texts: Mapping[str, str], log_path: str) -> Iterator[Virtua
 
 
 def _find_default_servers(servers: Sequence[Block]) -> list[Block]:
-    """For each address, the one that says so, or else the first."""
+    """Return the default server of each address: the one with `default_server`, or else the first."""
     by_address: dict[str, Block] = {}
     for server in servers:
         for address, *options in server.find_arguments("listen") or [["80"]]:
@@ -52,7 +55,7 @@ def _find_default_servers(servers: Sequence[Block]) -> list[Block]:
 
 
 def _list_names(server: Block) -> tuple[str, ...]:
-    """`.example.com` stands for two names."""
+    """Return the names of a server in lower case. `.example.com` stands for two names."""
     names: list[str] = []
     for name in (name.lower() for words in server.find_arguments("server_name") for name in words):
         names += (name[1:], f"*{name}") if name.startswith(".") else (name,)
@@ -60,13 +63,16 @@ def _list_names(server: Block) -> tuple[str, ...]:
 
 
 def _find_format(server: Block, log: Sequence[str]) -> str:
-    """Empty for the predefined one."""
+    """Return the format that an `access_log` line names, or an empty text for the predefined one."""
     formats = (words[1:] for words in server.find_arguments("log_format") if words[0] in log[1:2])
     return "".join(word for word in next(formats, []) if not word.startswith("escape="))
 
 
 def _identify_application(blocks: Sequence[Block], names: Sequence[str], *, has_flag_lines: bool) -> tuple[str, ...]:
-    """For the blocks of one server. Sites often share one PHP-FPM, so there the folder tells them apart."""
+    """Return the addresses or folders that one server's answers come from; none for a redirect or default page.
+
+    Sites often share one PHP-FPM, so there the folder tells them apart.
+    """
     server = blocks[0]
     main = next((block for block in blocks if block.name == "location" and block.argument == "/"), server)
     passes = list(list_passes(blocks))

@@ -30,7 +30,7 @@ Site = list[VirtualHost]
 
 
 class Sharing(api.Immutable, kw_only=True):
-    """What other sites mean for one log. By default, there are none."""
+    """How the application's lines in one log are told from those of other sites. By default, there are no others."""
 
     problem: str = ""
     """Why the lines of the application cannot be told from those of other sites, with the fix."""
@@ -38,7 +38,7 @@ class Sharing(api.Immutable, kw_only=True):
     name_rules: tuple[str, ...] = ()
     """The sign for unlisted names, and the rules, as mark_other_sites.sh takes them."""
     unknown_site_problem: str = ""
-    """What applies if a line gets UNKNOWN_SITE_MARK, with the fix."""
+    """Why clients are not measured once a line gets UNKNOWN_SITE_MARK, with the fix."""
 
     def add_filter(self, command: str, check_path: str, header_line_count: int = 0) -> str:
         """The shell command that prints the log, with a mark in each line that may not be one of the application."""
@@ -52,7 +52,10 @@ class Sharing(api.Immutable, kw_only=True):
 def judge_sharing(
     hosts: Sequence[VirtualHost], path: str, site_names: Sequence[str], ignored_texts: Sequence[str]
 ) -> Sharing:
-    """For the virtual hosts that write into the log at `path`. `site_names` are those that the application has."""
+    """Decide how the application's lines are recognized in the log at `path`.
+
+    `hosts` are the virtual hosts that write into that log. `site_names` are the names that the application has.
+    """
     sites = _group_into_sites(hosts)
     if len(sites) < 2:
         return Sharing()
@@ -81,7 +84,7 @@ def judge_sharing(
 
 
 def _group_into_sites(hosts: Sequence[VirtualHost]) -> list[Site]:
-    """Rule 1."""
+    """Group the virtual hosts that share a name or an application (rule 1 of this module)."""
     sites: list[Site] = []
     for host in (host for host in hosts if host.application):
         same = [site for site in sites if any(_is_same_site(host, other) for other in site)]
@@ -95,7 +98,10 @@ def _is_same_site(host: VirtualHost, other: VirtualHost) -> bool:
 
 
 def _find_own_sites(sites: Sequence[Site], site_names: Sequence[str], ignored_texts: Sequence[str]) -> list[Site]:
-    """Rule 2; empty if it is unknown. An exact name goes before a wildcard, as in a web server."""
+    """Return the sites of the application, or none if they are unknown (rule 2 of this module).
+
+    An exact name goes before a wildcard, as in a web server.
+    """
     wanted = {name.lower() for name in site_names if name}
     named = [site for site in sites if wanted & _list_names(site)]
     matching = [site for site in sites if any(fnmatchcase(name, own) for name in wanted for own in _list_names(site))]
@@ -114,14 +120,21 @@ def _takes_unlisted_names(hosts: Sequence[VirtualHost]) -> bool:
 
 
 def _find_unlisted_sign(own: Site, others: Site) -> str:
-    """Whose a request for any other name is. Each address has its own default, and a line may not show the address."""
+    """Return who gets a request for an unlisted name: the application (`+`), another site (`-`), or unknown (`?`).
+
+    Each address has its own default, and a line may not show the address.
+    """
     if not _takes_unlisted_names(own):
         return "-"
     return "?" if _takes_unlisted_names(others) else "+"
 
 
 def _make_name_rules(hosts: Sequence[VirtualHost], own: Site, others: Site) -> Iterator[str]:
-    """The exact names of the application, those of other sites, and then the rest with the longest wildcards first."""
+    """Yield the rules for mark_other_sites.sh, each a sign and a pattern of names.
+
+    The exact names of the application come first, then those of other sites, and then the rest with the longest
+    wildcards first.
+    """
     signs = _find_signs([host for host in hosts if host in own or host in others], own)
     exact = {name for name, sign in signs.items() if sign != "?" and not {"*", "?"} & set(name)}
     for sign in "+-":
@@ -131,7 +144,10 @@ def _make_name_rules(hosts: Sequence[VirtualHost], own: Site, others: Site) -> I
 
 
 def _find_signs(hosts: Sequence[VirtualHost], own: Site) -> dict[str, str]:
-    """By name. It is `?` if both sides have the name, or if an earlier wildcard of the other side takes it."""
+    """Return for each name whether it belongs to the application (`+`) or to another site (`-`).
+
+    The sign is `?` if both sides have the name, or if an earlier wildcard of the other side takes it.
+    """
     signs: dict[str, str] = {}
     for host in hosts:
         sign = "+" if host in own else "-"

@@ -10,17 +10,20 @@ FLAG_MARK = "watchkeeper"
 """A part of the lines that make a web server obey the flag."""
 PLACEHOLDER_NAMES = frozenset(("", "_", "localhost"))
 END_OF_NAME_PATTERN = "([^-a-z0-9_.].*)?"
-"""For a name that a variable follows directly, as in `$host$request_uri`."""
+"""What may follow a name that a variable follows directly, as in `$host$request_uri`."""
 
 
 class NamePosition(NamedTuple):
     """Where a line of the log has the name of the site. The patterns are for awk, and for a line in lower case."""
 
     part: int
-    """Of the parts between double quotes, counted from 1. Web servers escape the quotes in a value."""
+    """The number of the part with the name, from 1.
+
+    Double quotes divide a line; web servers escape those in a value.
+    """
     part_count: int
     pattern_before: str
-    """For all that this part has before the name."""
+    """The pattern for all that this part has before the name."""
     pattern_after: str
 
 
@@ -30,22 +33,22 @@ class LogVariables(NamedTuple):
     any: str
     site_name: str
     single_word: str
-    """Those whose value has neither a space nor a slash. Any other one may have anything."""
+    """The variables whose value has neither a space nor a slash. Any other one may have anything."""
 
 
 class VirtualHost(api.Immutable, kw_only=True):
-    """One that writes into the log."""
+    """A virtual host that writes into the log."""
 
     names: tuple[str, ...]
-    """In lower case, with `*` and `?` as wildcards. A regular expression begins with `~`."""
+    """Its server names in lower case, with `*` and `?` as wildcards. A regular expression begins with `~`."""
     application: tuple[str, ...]
     """The addresses and folders that its answers come from; empty if it only redirects, or is a default page."""
     is_default: bool
-    """It gets the requests for unknown names at one of its addresses."""
+    """Whether it gets the requests for unknown names at one of its addresses."""
     has_flag_lines: bool
     name_position: NamePosition | None
     is_chosen_by_order: bool = False
-    """The first host with a matching name gets a request, even if a later one has exactly that name."""
+    """Whether the first host with a matching name gets a request, even if a later one has exactly that name."""
     log_fix: str
     """The line that gives a virtual host of this web server a log of its own."""
 
@@ -85,7 +88,7 @@ def _make_pattern(tokens: Sequence[str], variables: LogVariables) -> str:
 
 
 def _escape(character: str) -> str:
-    """Without a backslash, which the versions of awk read differently."""
+    """Escape a character for a pattern of awk. No backslash is used, because the versions read it differently."""
     if character in "^\\":
         return "."
     return f"[{character}]" if character in ".[]()*+?{}|$" else character

@@ -15,12 +15,15 @@ from plugins._shared.host.node_commands import CommandRunner, reject_malformed
 
 DEADLINE_S = 5.0
 CLEAN_STATUSES = (0, 143)
-"""A program without a handler for the SIGTERM of `stop` ends with 143."""
+"""The exit statuses of an orderly stop. A program without a handler for the SIGTERM of `stop` ends with 143."""
 MAX_START_S = 30.0
 
 
 async def read_container_clues(commands: CommandRunner, engine: str, name: str, period_s: float) -> list[Clue]:
-    """With the `inspect` that installed sudo rules allow. Raises ReadError."""
+    """Return the clues about a container's end or start within the period.
+
+    It uses the `inspect` that installed sudo rules allow. Raises ReadError.
+    """
     commands = commands.with_deadline(DEADLINE_S)
     container = await inspect_container(commands, engine, name)
     sent_s = time.time()

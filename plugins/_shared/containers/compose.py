@@ -52,7 +52,10 @@ class ComposeService:
         self._commands = commands.with_watched_file(self._folder, *self._files, *self._variable_files)
 
     async def read_definition(self, host_size: api.Size) -> api.SizeDefinition:
-        """Never raises: the present size is known without it."""
+        """Return the size that the Compose files define, and where to change it.
+
+        A failed read becomes its `problem`, and is not raised: the present size is known without it.
+        """
         settings: dict[str, str] = {}
         size = api.Size()
         problem = ""
@@ -75,7 +78,7 @@ class ComposeService:
         )
 
     async def list_sudo_commands(self) -> list[SudoCommand]:
-        """A rule is needed only if one of the files is closed to this user."""
+        """Return the command that needs a sudo rule if one of the files is closed to this user, or else none."""
         with suppress(ReadError):  # the plan of a resize reports it
             argv = await self._make_argv()
             if _is_denied(await self._run(argv)):
@@ -118,7 +121,7 @@ def _is_denied(result: api.Completed) -> bool:
 
 
 def _parse_size(settings: Mapping[str, str]) -> api.Size:
-    """0 means no limit. Raises ValueError."""
+    """Return the size in the limits of a Compose service, where 0 means no limit. Raises ValueError."""
     memory = settings.get("limits.memory") or settings.get("mem_limit") or "0"
     if not (match := MEMORY_PATTERN.fullmatch(memory)):
         raise ValueError(memory)

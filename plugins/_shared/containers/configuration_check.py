@@ -34,19 +34,25 @@ from plugins._shared.mongod_options import parse_arguments
 MONGOD_ERROR_PATTERN = re.compile(
     r"^((?:Unrecognized option|Error (?:parsing|opening|reading))\b(?!.*__(?:exec|rest)).+)", re.MULTILINE
 )
-"""The errors of the file alone. Others may come from an argument that the test leaves out, such as `--configExpand`."""
+"""The errors of mongod that its file alone causes.
+
+Others may come from an argument that the test leaves out, such as `--configExpand`.
+"""
 UNKNOWN_HOST_PATTERN = re.compile("host not found|could not resolve address")
 REPLACED_MOUNT_PATTERN = re.compile(r"//deleted (\S+)")
-"""In mountinfo. Most editors replace a file, and a container that mounts only this file keeps the old one."""
+"""A mounted file that the host has replaced, in mountinfo.
+
+Most editors replace a file, and a container that mounts only this file keeps the old one.
+"""
 TIME_ZONE_PATHS = ("/etc/localtime", "/etc/timezone", "/usr/share/zoneinfo/")
-"""Upgrades replace them often, and no test depends on them."""
+"""The replaced files that are ignored: upgrades replace them often, and no test depends on them."""
 CONFIG_SUFFIXES = (".conf", ".cfg", ".ini")
 FILE_AND_LINE_PATTERN = re.compile(r"/\S+:\d+|line \d+ of /")
 SINGLE_FILE_FIX = "mount its folder instead of the single file"
 
 
 class ContainerTest(api.Immutable, kw_only=True):
-    """The test for one container. Its methods raise ReadError."""
+    """The configuration test of one container. Its methods raise ReadError."""
 
     container_name: str
     program_name: str
@@ -56,7 +62,7 @@ class ContainerTest(api.Immutable, kw_only=True):
     mount_points: Sequence[str]
     error_pattern: re.Pattern[str]
     rule_arguments: Sequence[str] = ()
-    """Those of a weaker test for the sudo rule, if `arguments` would print secrets."""
+    """The arguments of a weaker test for the sudo rule, if `arguments` would print secrets."""
 
     @property
     def argv(self) -> Sequence[str]:
@@ -86,7 +92,10 @@ class ContainerTest(api.Immutable, kw_only=True):
         return api.Verification(True, f"accepted by {self.command}")
 
     async def list_permissions(self, commands: CommandRunner) -> tuple[api.Permission, ...]:
-        """The rule allows no more than that for a start, which loads the same files. It is optional."""
+        """Return the optional sudo rule for this test.
+
+        It allows no more than the rule for a start, which loads the same files.
+        """
         if self.rule_arguments:
             return await self._make_rule_test().list_permissions(commands)
         *others, rule = await commands.list_permissions([SudoCommand(self.argv, checks_paths=False)])
@@ -121,7 +130,10 @@ class ContainerTest(api.Immutable, kw_only=True):
         return api.Verification(False, f"rejected by {self.command}: {error}", fix, program=self.program_name)
 
     def _may_cause(self, path: str, error: str) -> bool:
-        """An error without a line can come from any configuration file. A link may give a file another folder."""
+        """Whether an error may come from this file.
+
+        An error without a line can come from any configuration file. A link may give a file another folder.
+        """
         is_named = re.search(rf"/{re.escape(basename(path))}(?![\w./-])", error) is not None
         return is_named or (self._is_configuration(path) and not FILE_AND_LINE_PATTERN.search(error))
 
@@ -137,7 +149,10 @@ class ContainerTest(api.Immutable, kw_only=True):
 
 
 def prepare_test(engine: str, name: str, container: Mapping[str, Any]) -> ContainerTest | None:
-    """None for a program without a known test. Raises ReadError if a script hides how it runs such a program."""
+    """Return the test of a container, or None if its program has no known test.
+
+    Raises ReadError if a script hides how the container runs such a program.
+    """
     start = find_start_command(name, container)
     if start is None:
         return None

@@ -27,7 +27,10 @@ async def find_file_fault(
     arguments: Sequence[str],
     find_host_path: Callable[[str], str],
 ) -> api.Verification | None:
-    """None if all are usable. Raises ReadError."""
+    """Return why mongod could not use its keys and folders, or why that is unknown.
+
+    The result is None if all are usable. Raises ReadError.
+    """
     text = " ".join(arguments)
     if config := find_host_path(parse_arguments(arguments).get("--config", "")):
         result = await commands.run(["sh", "-c", SEARCH_SCRIPT, "sh", config])

@@ -28,7 +28,7 @@ LIST_FILES_SCRIPT = (
 
 
 class ContainerBoot:
-    """Its methods raise ReadError."""
+    """Checks whether one container would start at the next boot. Its methods raise ReadError."""
 
     def __init__(
         self, commands: CommandRunner, engine: str, name: str, inspect: Callable[[], Awaitable[Mapping[str, Any]]]
@@ -51,7 +51,10 @@ class ContainerBoot:
         return result
 
     async def verify_prerequisites(self, virtual_addresses: Collection[str]) -> api.Verification:
-        """Volumes are in the closed storage of the engine, which deletes none that a container uses."""
+        """Check that each path of the host that the container mounts exists.
+
+        Volumes are left out: they are in the closed storage of the engine, which deletes none that a container uses.
+        """
         container = await self._inspect()
         volumes = {mount.get("Source") for mount in container.get("Mounts") or () if mount.get("Type") == "volume"}
         sources = (source for _, source in list_mounts(container) if source not in volumes)
@@ -60,7 +63,7 @@ class ContainerBoot:
         return unmet or api.Verification(True, f"what {self._name} mounts exists")
 
     async def list_used_paths(self) -> Sequence[str]:
-        """Its folder in the engine's storage, its mounts, and the configuration files and keys in them."""
+        """Return the container's folder in the engine's storage, its mounts, and their configuration files and keys."""
         container = await self._inspect()
         sources = [source for _, source in list_mounts(container)]
         files = await self._commands.read(["sh", "-c", LIST_FILES_SCRIPT, "sh", *sources]) if sources else ""
@@ -68,6 +71,7 @@ class ContainerBoot:
         return [str(storage), *sources, *files.splitlines()]
 
     async def replace_writing_test(self) -> api.Verification | None:
+        """Return "not checked" if the configuration test would write on the host, or None if it may run."""
         container = await self._inspect()
         test = prepare_test(self._engine, self._name, container)
         if test is None or test.program_name not in WRITING_PROGRAMS:
@@ -86,11 +90,14 @@ class ContainerBoot:
         return api.Verification(None, f"{self._name}: {effect}", "restart the node") if effect else None
 
     async def find_restart_reason(self) -> str:
-        """A restart keeps the image of a container, so no update waits for one."""
+        """Return no reason: a restart keeps the image of a container, so no update waits for one."""
         return ""
 
     async def _verify_engine(self, container: Mapping[str, Any], policy: str, detail: str) -> api.Verification:
-        """Its socket is not enough: that starts the engine only when somebody uses it."""
+        """Check that the boot starts the engine, and that the engine applies this restart policy.
+
+        The engine's socket is not enough: that starts it only when somebody uses it.
+        """
         unit = STARTER_BY_ENGINE[self._engine]
         names = ("UnitFileState", "ExecStart", "ExecStop", *DEPENDENCY_PROPERTIES)
         properties = await self._commands.read_fact(UnitProperties(unit, names))

@@ -7,6 +7,6 @@ MIN_VERSION_WITH_RESIZE = (5, 1)
 
 
 def parse_version(text: str) -> tuple[int, int] | None:
-    """From the output of `podman --version`."""
+    """Return the major and minor version in the output of `podman --version`, or None if it has none."""
     match = re.search(r"(\d+)\.(\d+)", text)
     return (int(match[1]), int(match[2])) if match else None

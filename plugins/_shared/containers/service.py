@@ -126,7 +126,10 @@ class ContainerService:
         )
 
     async def turn(self, verb: api.Verb) -> None:
-        """A start first ends a restart loop: Docker ignores it while it waits for its own next attempt."""
+        """Start or stop the container.
+
+        A start first ends a restart loop: Docker ignores it while it waits for its own next attempt.
+        """
         if verb == "stop" or (self._has_restarted and (await self.look()).restarting):
             await self._stop()
         if verb == "start":
@@ -141,7 +144,10 @@ class ContainerService:
         return await verify_service_process(self._commands, scope, process)
 
     async def verify_configuration(self, node: str) -> api.Verification | None:
-        """None for a stopped container: nothing can run in it, and a start that fails takes nothing away."""
+        """Let the container's program test its configuration; return None if it has no test, or is stopped.
+
+        Nothing can run in a stopped container, and a start that fails takes nothing away.
+        """
         with reject_malformed(f"unexpected output of {self.engine_command} inspect"):
             container = await inspect_container(self._commands, self.engine_command, self._name)
             status = str(container["State"].get("Status", ""))
@@ -199,7 +205,10 @@ class ContainerService:
             return prepare_test(self.engine_command, self._name, container)
 
     async def _stop(self) -> None:
-        """Podman 4.3 confirms a stop between two automatic starts, but ignores it. Such a stop is repeated."""
+        """Stop the container, and repeat that while it restarts.
+
+        Podman 4.3 confirms a stop between two automatic starts, but ignores it.
+        """
         timeout_s = max(self._settings.deadline_s, self._stop_s + TIMEOUT_MARGIN_S)
         end_s = time.monotonic() + timeout_s
         while time.monotonic() < end_s:
@@ -224,7 +233,7 @@ class ContainerService:
 
 
 def _make_scope(name: str, container: Mapping[str, Any]) -> ServiceScope:
-    """Both engines name the control group of a container after its ID."""
+    """Return what belongs to a container. Both engines name the control group of a container after its ID."""
     bindings = ((container.get("NetworkSettings") or {}).get("Ports") or {}).values()
     return ServiceScope(
         label=f"the container {name}",

@@ -30,7 +30,7 @@ from plugins._shared.host.sudo import SudoCommand, escape_regex
 
 NANOCPUS_PER_CPU = 1_000_000_000
 UNLIMITED_SWAP = -1
-"""In contrast, 0 means "not set"."""
+"""The value of `--memory-swap` for no limit. In contrast, 0 means that it is not set."""
 
 
 class ContainerResizer:
@@ -120,7 +120,10 @@ class ContainerResizer:
         return await self._commands.find_sudo_problem([self._make_argv(size)])
 
     def _list_irremovable_limits(self, size: Size) -> tuple[str, ...]:
-        """Those that it does not have yet: for `update`, 0 means "unchanged"."""
+        """Return the limits that the container does not have yet, and could not lose again once they are set.
+
+        For `update`, 0 means "unchanged".
+        """
         return tuple(name for name in size.known if name not in _parse_limits(self._limits).known)
 
     def _make_argv(self, size: Size) -> list[str]:
@@ -137,7 +140,10 @@ class ContainerResizer:
         return []
 
     def _make_memory_options(self, memory_bytes: int) -> list[str]:
-        """Both in one call: the engine refuses memory above the current limit of memory and swap."""
+        """Return the options for memory and swap.
+
+        Both are set in one call, because the engine refuses memory above the current limit of memory and swap.
+        """
         return ["--memory", str(memory_bytes), "--memory-swap", str(self._get_swap_bytes(memory_bytes))]
 
     def _make_cpu_options(self, cpus: float) -> list[str]:

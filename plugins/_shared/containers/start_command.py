@@ -16,9 +16,9 @@ OFFICIAL_ENTRY_POINT = "docker-entrypoint.sh"
 PROGRAM_BY_IMAGE = {"mongo": "mongod", "haproxy": "haproxy"}
 """The entry point of these official images adds the program to a command that has only options, and no variables."""
 PROGRAM_BY_SCRIPT = {"apache2-foreground": "apache2ctl", "httpd-foreground": "httpd"}
-"""Scripts of official images. Like the first one, apache2ctl reads `envvars`."""
+"""The program that each script of an official image runs. Like the first script, apache2ctl reads `envvars`."""
 PLAIN_ENTRY_WORDS = {"docker-php-entrypoint", "tini", "dumb-init", "docker-init", "podman-init", "catatonit", "--"}
-"""They set no variables."""
+"""The entry points that set no variables."""
 
 
 class StartCommand(Immutable, kw_only=True):
@@ -29,11 +29,14 @@ class StartCommand(Immutable, kw_only=True):
     entry_point: str
     """What runs before it and may set variables; empty if nothing does."""
     variable_names: frozenset[str]
-    """Those to which the container itself gives a value; `exec` has them too."""
+    """The variables to which the container itself gives a value; `exec` has them too."""
 
 
 def find_start_command(name: str, container: Mapping[str, Any]) -> StartCommand | None:
-    """None without any sign of a program with a test. Raises ReadError if a script hides how it runs one."""
+    """Return how a container starts a program that has a test, or None without any sign of such a program.
+
+    Raises ReadError if a script hides how it runs one.
+    """
     config = container.get("Config") or {}
     image = re.split("[:@]", basename(str(config.get("Image", ""))))[0]
     assignments = (variable.partition("=") for variable in config.get("Env") or ())

@@ -18,14 +18,17 @@ from plugins._shared.host.scripts import load_script
 LIST_VARIABLES_SCRIPT = load_script(__file__, "list_variables.sh")
 OFFICIAL_CONFIG_FOLDER = "/usr/local/etc"
 UNKNOWN_SETTING_PATTERN = re.compile(r"(unknown entry|unknown keyword|Invalid command) '\w")
-"""A variable gives a setting its value, not its name."""
+"""The errors that no missing variable explains, because a variable gives a setting its value, not its name."""
 APACHE_VARIABLE_PATTERN = re.compile(r"Config variable \$\{(\w+)\} is not defined")
 
 
 async def describe_missing_variables(
     commands: CommandRunner, exec_argv: Sequence[str], start: StartCommand, error: str, output: str
 ) -> str:
-    """Such as `PHP_WORKERS from /entry.sh`; empty if no variable can explain the error. Raises ReadError."""
+    """Return the variables whose absence may explain an error, such as `PHP_WORKERS from /entry.sh`.
+
+    The text is empty if no variable can explain it. Raises ReadError.
+    """
     if not start.entry_point or UNKNOWN_SETTING_PATTERN.search(error):
         return ""
     if APACHE.is_run_by(start.path):
@@ -39,7 +42,10 @@ async def describe_missing_variables(
 async def _read_used_names(
     commands: CommandRunner, exec_argv: Sequence[str], start: StartCommand, error: str
 ) -> list[str] | None:
-    """None if the files cannot be read. Those of nginx and mongod cannot use variables of the environment."""
+    """Return the variables of the environment that the program's files use, or None if they cannot be read.
+
+    The files of nginx and mongod cannot use any.
+    """
     program = next((program for program in (PHP_FPM, HAPROXY) if program.is_run_by(start.path)), None)
     if program is None:
         return []

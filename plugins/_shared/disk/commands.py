@@ -8,7 +8,7 @@ LVM_REPORT_OPTIONS = ("--reportformat", "json", "--units", "b", "--nosuffix", "-
 
 
 def make_read_size_argv(layer: Layer) -> list[str]:
-    """Empty for a disk, whose size every user can read."""
+    """Return the command that measures a layer; none for a disk, whose size every user can read."""
     return {
         LayerKind.DISK: [],
         LayerKind.PARTITION: ["sfdisk", "--json", layer.parent],
@@ -20,7 +20,10 @@ def make_read_size_argv(layer: Layer) -> list[str]:
 
 
 def make_grow_argvs(layer: Layer, size_bytes: int) -> list[list[str]]:
-    """None of them can make a layer smaller. For a disk, they let the kernel notice its new size."""
+    """Return the commands that enlarge a layer. None of them can make it smaller.
+
+    For a disk, they only let the kernel notice its new size.
+    """
     match layer.kind:
         case LayerKind.DISK:
             scsi = re.fullmatch(r"/dev/(sd[a-z]+)", layer.name)
@@ -41,5 +44,5 @@ def make_grow_argvs(layer: Layer, size_bytes: int) -> list[list[str]]:
 
 
 def parse_partition_number(device: str) -> int:
-    """3 for /dev/sda3 and for /dev/nvme0n1p3."""
+    """Return the number of a partition: 3 for /dev/sda3 and for /dev/nvme0n1p3."""
     return int(device[len(device.rstrip("0123456789")) :])

@@ -12,13 +12,16 @@ LIST_DEVICES_COMMAND = ("lsblk", "--json", "--bytes", "--paths", "--output", "NA
 FILE_SYSTEMS = {"xfs": LayerKind.XFS, "ext4": LayerKind.EXT4}
 SUPPORTED_LAYOUT_PATTERN = re.compile(r"(disk|loop)( part)?( lvm)?")
 SAFE_PATH_PATTERN = re.compile(r"/[\w./@+-]*", re.ASCII)
-"""These paths become arguments of sudo, and parts of its rules."""
+"""The paths that are accepted. They become arguments of sudo, and parts of its rules."""
 
 BlockDevice = Mapping[str, Any]
 
 
 def parse_layout(path: str, mounts: str, devices: str, *, skips_layers_below_lvm: bool) -> DiskFacts:
-    """Each layer has the size of its device. With `skips_layers_below_lvm`, anything may be below the volume."""
+    """Return the layers below a directory, the lowest first.
+
+    Each layer has the size of its device. With `skips_layers_below_lvm`, anything may be below the volume.
+    """
     mount = json.loads(mounts)["filesystems"][-1]  # a later mount hides an earlier one
     if mount["fstype"] not in FILE_SYSTEMS:
         raise Refused(f"{path} is on {clean(mount['fstype'])}, and only XFS and ext4 can be enlarged: do it by hand")

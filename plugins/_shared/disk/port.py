@@ -32,16 +32,19 @@ class Volume(Protocol):
     """A disk, as seen from outside the node."""
 
     async def read_size(self) -> int | None:
-        """Its bytes; None if only the node knows them. Raises ReadError, also if it may not be enlarged."""
+        """Return its size in bytes, or None if only the node knows that.
+
+        Raises ReadError, also if it may not be enlarged.
+        """
 
     async def grow(self, size_bytes: int) -> None:
-        """Raises Refused or Unclear."""
+        """Enlarge the volume to this size. Raises Refused or Unclear."""
 
     def format_command(self, size_bytes: int) -> str:
         """What `grow` would send."""
 
     async def list_permissions(self) -> tuple[api.Permission, ...]:
-        """Never raises."""
+        """Return the permissions that `grow` needs. A problem is part of the result, and is not raised."""
 
 
 class CommandVolume:
@@ -138,7 +141,10 @@ class NodeDisk:
         return (*outside, *await self._commands.list_permissions([_make_sudo_rule(argv) for argv in argvs]))
 
     async def _grow_volume(self, disk: api.Layer, size_bytes: int) -> bool:
-        """Enlarge it if it is still smaller, after the kernel has read its size again; returns whether it was."""
+        """Let the kernel read the disk's size again, and enlarge the volume if it is still smaller.
+
+        Returns whether it was enlarged.
+        """
         for argv in make_grow_argvs(disk, size_bytes):
             await self._commands.change(argv)
         facts = await self.read_layers()
@@ -148,7 +154,10 @@ class NodeDisk:
         return True
 
     async def _find_path(self) -> str:
-        """This needs no login, and also works while a full disk keeps mongod from starting."""
+        """Return the data directory: `data_path`, or else the one in mongod's configuration on the host.
+
+        That needs no login to the database, and also works while a full disk keeps mongod from starting.
+        """
         if self._node.data_path:
             return self._node.data_path
         shell = self._commands.shell
@@ -168,7 +177,7 @@ class NodeDisk:
         return parse_layout(path, mounts, devices, skips_layers_below_lvm=self.skips_layers_below_lvm)
 
     async def _require_commands(self, facts: api.DiskFacts) -> None:
-        """Every layer can be enlarged, before the first one is."""
+        """Raise unless the commands for all layers are installed and allowed, before the first layer is enlarged."""
         argvs = _list_argvs(facts)
         programs = sorted({argv[0] for argv in argvs})
         if missing := await self._commands.read(["sh", "-c", LIST_MISSING_PROGRAMS_SCRIPT, "sh", *programs]):
@@ -184,13 +193,19 @@ class NodeDisk:
         return found
 
     async def _has_room_for_growpart(self) -> bool:
-        """It writes its files to /tmp, because sudo removes TMPDIR. As root, it can also use the reserved blocks."""
+        """Whether /tmp has room for the files of growpart.
+
+        They go there because sudo removes TMPDIR. As root, growpart can also use the reserved blocks.
+        """
         output = await self._commands.read(["stat", "--file-system", "--format=%f %S %c %d", "/tmp/"])
         free_blocks, block_bytes, inodes, free_inodes = map(int, output.split())
         return free_blocks * block_bytes >= MIN_TMP_BYTES and (not inodes or free_inodes >= MIN_TMP_INODES)
 
     async def _limit_unclear_disk(self, disk: api.LayerSize, volume_bytes: int | None) -> api.LayerSize:
-        """Only its size shows which device a hypervisor's drive is, unless `device` says it."""
+        """Return the disk with a limit at its present size if the hypervisor's drive may be another device.
+
+        Only its size shows which device that drive is, unless the setting `device` says it.
+        """
         name = disk.layer.name
         reason = ""
         if self._device:

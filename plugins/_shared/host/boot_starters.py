@@ -30,7 +30,10 @@ def list_starters(unit: Properties, properties: Collection[str] = STARTED_BY_PRO
 
 
 async def verify_unit_start(host: FactReader, name: str, unit: Properties) -> api.Verification:
-    """`unit` has `UnitFileState`, and those of STARTED_BY_PROPERTIES that count for it. Raises ReadError."""
+    """Check that the boot starts this unit.
+
+    `unit` has `UnitFileState`, and those of STARTED_BY_PROPERTIES that count for it. Raises ReadError.
+    """
     starters = list_starters(unit)
     is_started = await is_started_at_boot(host, starters)
     if is_started:

@@ -22,15 +22,15 @@ from plugins._shared.host.output import TRUNCATION_MARK, describe_failure, overr
 from plugins._shared.host.sudo import SudoCommand, make_sudoers_place
 
 Command = tuple[str, ...]
-"""The words before the path."""
+"""The words of a command before the path of its file."""
 
 TIMEOUT_S = 10.0
 MAX_SUDO_READS = 30
-"""More would not end within the time limit of a test."""
+"""The limit for reads with sudo. More would not end within the time limit of a test."""
 MAX_CONCURRENT_READS = 16
-"""Each is a process on a host that serves clients, and a folder can have hundreds of certificates."""
+"""The limit for reads at once. Each is a process on a host that serves clients, and a folder can have hundreds."""
 PRINT_CERTIFICATES = ("openssl", "storeutl", "-passin", "pass:", "-certs")
-"""For a folder, it prints the paths of its entries. With the empty password, it never asks for one."""
+"""Prints the certificates of a file, or the entries of a folder. With the empty password, it never asks for one."""
 PRINT_PUBLIC_KEY = ("openssl", "pkey", "-passin", "pass:", "-pubout", "-in")
 CERTIFICATE_BLOCK_PATTERN = (
     "(|[[:blank:][:punct:]])"  # what makes it an indented line or a comment, which the programs skip
@@ -39,14 +39,14 @@ CERTIFICATE_BLOCK_PATTERN = (
     "[[:alnum:][:space:]+/=]+"  # no dash, so a certificate that is cut off does not extend into a key
     "-----END.CERTIFICATE-----"
 )
-"""It has no space, `*` or `?`, for which sudo-rs has no rule."""
+"""One certificate in PEM format, for grep. The pattern has no space, `*` or `?`, for which sudo-rs has no rule."""
 GREP_CERTIFICATES = ("grep", "-azoE", "-e", CERTIFICATE_BLOCK_PATTERN, "--")
-"""It prints only the matches, and its errors quote nothing from the file."""
+"""Prints the certificates of a file without openssl. It prints only the matches, and its errors quote nothing."""
 GREP_NO_FILE_STATUS = 2
 LIST_FOLDER = ("ls", "--")
 PRINT_TEXT = ("cat", "--")
 PRINT_TEXT_WITHOUT_KEY = ("sed", "-e", "/^-----BEGIN/,$d", "--")
-"""By mistake, a configuration may name the file of a key as a list."""
+"""Prints a file up to its first PEM block, because a configuration may name a key as a list by mistake."""
 PEM_PATTERN = re.compile(r"(?:^|\0)-----BEGIN (?:CERTIFICATE|PUBLIC KEY)-----([^-]+)-----END", re.MULTILINE)
 ENTRY_PATTERN = re.compile(r"^\d+: Name: (.+)", re.MULTILINE)
 SUDO_SETTING_FIX = "set `sudo = true` in its [[balancers]] table"
@@ -80,7 +80,10 @@ class _HasOpenssl(Fact[bool]):
 
 
 class CertificateReader:
-    """For one test: each command runs once, with sudo only if its file is closed. Its methods raise Refused."""
+    """Reads the certificates of one host for one test.
+
+    Each command runs once, with sudo only if its file is closed. The methods raise Refused.
+    """
 
     def __init__(self, shell: api.Shell, host: str, *, sudo: bool) -> None:
         self.commands = CommandRunner(shell, TIMEOUT_S, sudo=sudo, host=host)
@@ -94,7 +97,10 @@ class CertificateReader:
 
     @classmethod
     def for_service(cls, commands: CommandRunner, to_host_path: Callable[[str], str] = str) -> Self:
-        """`to_host_path` translates the paths of a container; it returns nothing for one that is not mounted."""
+        """Return a reader for the files of a service.
+
+        `to_host_path` translates the paths of a container; it returns an empty text for one that is not mounted.
+        """
         reader = cls(commands.shell, commands.host, sudo=commands.uses_sudo)
         reader._to_host_path = to_host_path
         reader._sudo_setting_fix = "set `sudo = true` in `service`"
@@ -119,7 +125,10 @@ class CertificateReader:
         return chain
 
     async def read_public_key(self, path: str) -> PublicKey:
-        """Never raises: often only the key is closed, and the certificate is then still judged."""
+        """Return the public part of a key file, or why it is unknown.
+
+        It never raises: often only the key is closed, and the certificate is then still judged.
+        """
         try:
             if not await self._has_openssl():
                 return PublicKey(path, problem=NO_OPENSSL_REASON)
@@ -131,7 +140,7 @@ class CertificateReader:
         return PublicKey(path, b64decode(key[1]))
 
     async def read_text(self, path: str) -> str:
-        """A configuration file, or a list of certificates."""
+        """Return the text of a configuration file, or of a list of certificates."""
         return self.commands.get_output(await self._run([PRINT_TEXT_WITHOUT_KEY, PRINT_TEXT], path))
 
     async def list_permissions(
@@ -172,12 +181,12 @@ class CertificateReader:
         return self._is_openssl_installed
 
     async def _print_certificates(self, path: str) -> api.Completed:
-        """The rules for `grep` keep working after `openssl` has been installed."""
+        """Print the certificates of a file. The rules for `grep` keep working after `openssl` has been installed."""
         commands = [PRINT_CERTIFICATES, GREP_CERTIFICATES] if await self._has_openssl() else [GREP_CERTIFICATES]
         return await self._run(commands, path)
 
     async def _run(self, commands: Sequence[Command], path: str) -> api.Completed:
-        """The first of these equivalent commands; for a closed file, the first that sudo allows."""
+        """Run the first of these equivalent commands on a file; for a closed file, the first that sudo allows."""
         if not _is_plain(path):
             raise api.Refused("the configuration names a certificate or key without its full path")
         if not (host_path := self._to_host_path(path)):
@@ -198,7 +207,7 @@ class CertificateReader:
         return self._results[key]
 
     async def _run_with_sudo(self, commands: Sequence[Command], path: str) -> api.Completed:
-        """sudo is asked first, because it reports each refused command as an incident."""
+        """Run the first command that sudo allows. It is asked first, because it reports each refusal as an incident."""
         self._closed_reads.append((commands, path))
         if len(self._closed_reads) > MAX_SUDO_READS:
             raise api.Refused(f"more than {MAX_SUDO_READS} files need sudo")
@@ -210,5 +219,5 @@ class CertificateReader:
 
 
 def _is_plain(path: str) -> bool:
-    """What a relative path or a variable means is known only to the running program."""
+    """Whether a path is absolute and has no variable. Only the running program knows what other paths mean."""
     return path.startswith("/") and "$" not in path and path.isprintable()

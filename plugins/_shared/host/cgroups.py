@@ -22,7 +22,7 @@ USAGE_FILES = (
 )
 UPTIME_FILE = "/proc/uptime"
 MIN_SAMPLE_INTERVAL_S = 1.0
-"""The host's uptime has a resolution of only 0.01 s."""
+"""The shortest time over which CPU use is measured. The host's uptime has a resolution of only 0.01 s."""
 UNLIMITED_BYTES = 2**62
 """Values from here on mean "no limit" in v1."""
 GIB = 2**30
@@ -31,7 +31,7 @@ CONFIG_ONLY_FIELDS = {"cache_bytes": "cache", "workers": "workers"}
 
 
 async def read_host_size(commands: CommandRunner) -> Size:
-    """Raises ReadError."""
+    """Return the CPUs and the memory of a host. Raises ReadError."""
     cpus, memory_bytes = await run_together(commands.read_fact(CpuCount()), commands.read_fact(TotalMemory()))
     return Size(cpus=float(cpus), memory_bytes=memory_bytes)
 
@@ -201,7 +201,10 @@ def _parse_v1(values: Mapping[str, str]) -> Size:
 
 
 def _parse_memory_bytes(values: Mapping[str, str]) -> int | None:
-    """The kernel drops cached files to meet a lower limit. Its counter `file` would also include shared memory."""
+    """Return the memory in use without cached files, which the kernel drops to meet a lower limit.
+
+    Its counter `file` is not used, because that also includes shared memory.
+    """
     current = values.get("memory.current", values.get("memory.usage_in_bytes"))
     counters = dict(line.split() for line in values.get("memory.stat", "").splitlines())
     # In v1, only the totals include the groups below this one.

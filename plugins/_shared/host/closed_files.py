@@ -5,12 +5,12 @@ from plugins._shared.host.node_commands import CommandRunner
 
 
 class ClosedFiles:
-    """The files of one host."""
+    """Reads the closed files of one host, and keeps each text until its file changes."""
 
     def __init__(self, shell: Shell, deadline_s: float) -> None:
         self._commands = CommandRunner(shell, deadline_s, sudo=True)
         self._cached: dict[str, tuple[str, Completed]] = {}
-        """By path: the version of the file, and its read."""
+        """The version of each file and the result of its read, by path."""
 
     async def read(self, path: str) -> Completed | None:
         """The result of `cat`; None if sudo does not allow it. Raises ReadError."""

@@ -10,9 +10,9 @@ from plugins._shared.host.output import describe_failure
 from plugins._shared.host.scripts import load_script
 
 TIMEOUT_S = 20.0
-"""A test resolves the host names in the configuration."""
+"""The time limit of a test, which also resolves the host names in the configuration."""
 ERROR_STATUSES = range(1, 125)
-"""With a higher exit status, the program was not started or was killed."""
+"""The exit statuses of a program's own errors. With a higher one, it was not started or was killed."""
 MAX_ERROR_LENGTH = 400
 OWN_FAILURE_PATTERN = re.compile(r"^(sudo|sudo-rs|runuser): |Too many open files")
 """Errors of the way in which a test is run; a service may have a higher limit for open files."""
@@ -33,7 +33,10 @@ NGINX_PARSED_PATTERN = re.compile(r"syntax is ok$", re.MULTILINE)
 async def run_configuration_test(
     commands: CommandRunner, program: str, argv: Sequence[str], error_pattern: re.Pattern[str]
 ) -> tuple[Verification, Completed]:
-    """The verdict and the output; sudo is used only if it allows the command. Raises ReadError."""
+    """Run a program's test, and return the verdict and the output.
+
+    sudo is used only if it allows the command. Raises ReadError.
+    """
     commands = commands.with_deadline(TIMEOUT_S)
     sudo = commands.uses_sudo and await commands.is_allowed_by_sudo(argv)
     result = await commands.with_masked_keys().run(argv, privileged=sudo)
@@ -49,9 +52,10 @@ async def judge_result(
     error_pattern: re.Pattern[str],
     missing_rights: str,
 ) -> Verification:
-    """A test fails only with an error that the service would get too. Raises ReadError.
+    """Return the verdict of a test. It fails only with an error that the service would get too.
 
-    `missing_rights` names the rights that the service has and the test did not have; empty: it had them.
+    `missing_rights` names the rights that the service has and the test did not have; it is empty if the test had them.
+    Raises ReadError.
     """
     command = f"`{shlex.join(argv)}`"
     if not result.status:
@@ -73,7 +77,10 @@ def find_error(result: Completed, pattern: re.Pattern[str]) -> str:
 
 
 async def _may_depend_on_rights(commands: CommandRunner, error: str) -> bool:
-    """Ask the file system, because programs report a file in a closed folder as missing, empty or without a key."""
+    """Whether an error may come from the rights of this user.
+
+    The file system is asked, because programs report a file in a closed folder as missing, empty or without a key.
+    """
     if DENIAL_PATTERN.search(error):
         return True
     states = (await commands.read(["sh", "-c", INSPECT_PATHS_SCRIPT, "sh", *PATH_PATTERN.findall(error)])).split()

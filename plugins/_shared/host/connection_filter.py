@@ -6,7 +6,10 @@ space, `*` or `?`.
 
 _HOSTS_PATTERN = "(([a-zA-Z0-9._-]+|[[][a-fA-F0-9:]+])(:[0-9]+)?(,|$))*"
 _LOGIN_PART = "[^/[:space:],;:<|=]*"
-"""No character of it begins another setting, whose value may have an `@` too: `mongodb://db1 PASSWORD=a@b`."""
+"""A user name or a password in a connection string.
+
+No character of it begins another setting, whose value may have an `@` too: `mongodb://db1 PASSWORD=a@b`.
+"""
 _BASE64_PASSWORD = "[a-zA-Z0-9+]+=+"
 _LOGIN_PATTERN = f"{_LOGIN_PART}(:{_LOGIN_PART}|:{_BASE64_PASSWORD})?"
 _COMMANDS = (

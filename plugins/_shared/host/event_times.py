@@ -22,7 +22,10 @@ class Clock(Immutable, kw_only=True):
 
 
 def compare_clocks(host_s: float, sent_s: float, received_s: float, period_s: float) -> Clock:
-    """A host whose time lies within the request has no measurable offset, so its events keep their time."""
+    """Return the clock of a host, from a time that it has read during a request.
+
+    A host whose time lies within the request has no measurable offset, so its events keep their time.
+    """
     ahead_s = 0 if sent_s <= host_s <= received_s else round(host_s - received_s)
     return Clock(now_s=host_s, ahead_s=ahead_s, period_s=period_s)
 

@@ -5,7 +5,7 @@ SIGNAL_NAMES = {
     **{11: "SEGV", 12: "USR2", 13: "PIPE", 14: "ALRM", 15: "TERM", 24: "XCPU", 25: "XFSZ", 31: "SYS"},
 }
 CRASH_SIGNALS = ("ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV", "XFSZ", "SYS")
-"""A process causes these itself."""
+"""The signals that a process causes itself."""
 SIGNAL_STATUS_BASE = 128
 """A shell or a container engine reports a signal as this exit status plus its number."""
 SYSTEMD_STATUSES = {
@@ -25,7 +25,7 @@ OUT_OF_MEMORY_TEXT = "was killed: out of memory"
 
 
 def describe_exit(code: str, status: int) -> str:
-    """`code` is `exited`, `killed` or `dumped`."""
+    """Return words such as `exited with status 1`. `code` is `exited`, `killed` or `dumped`."""
     signal = _find_signal(code, status)
     if code == "exited":
         return f"exited with status {status}" + (f" (SIG{signal})" if signal else "")

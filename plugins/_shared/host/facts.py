@@ -7,7 +7,7 @@ from typing import ClassVar, Protocol
 from console.api import Completed, Immutable, Refused, ShellError, parse_digits
 
 LASTING_MAX_AGE_S = 600.0
-"""For facts that change only with a new login or a new package."""
+"""The maximum age of a fact that changes only with a new login or a new package."""
 SYSTEM_PATH = 'PATH="$PATH:/usr/sbin:/sbin"'
 KIB = 1024
 
@@ -17,32 +17,35 @@ class ReadError(Refused, ShellError):
 
 
 class Fact[ValueT](Immutable):
-    """The fields of a subclass are the arguments of its command, which must change nothing."""
+    """Something to know about a host: a command that changes nothing, and the parser of its output.
+
+    The fields of a subclass are the arguments of its command.
+    """
 
     needs_root: ClassVar[bool] = False
-    """It is read with sudo, where the cluster file allows that."""
+    """Whether it is read with sudo, where the cluster file allows that."""
     max_age_s: ClassVar[float] = 0.0
     """How long its value stays valid. With 0, each answer is newer than its question, as checks and proofs need it."""
     may_fail: ClassVar[bool] = False
-    """Its parser also gets the result of a command that has failed."""
+    """Whether its parser also gets the result of a command that has failed."""
 
     def make_argv(self) -> Sequence[str]:
         raise NotImplementedError
 
     def parse(self, result: Completed) -> ValueT:
-        """Raises one of `MALFORMED` for unexpected output, which makes the fact unknown."""
+        """Return the value in the output. Raises one of `MALFORMED` if that is unexpected: the fact is then unknown."""
         raise NotImplementedError
 
 
 class AsksSudo(Protocol):
-    """One host."""
+    """One host whose sudo can be asked what it allows."""
 
     async def ask_sudo(self, options: Sequence[str], max_age_s: float, depends_on: str = "") -> Completed:
         """The answer of sudo itself to options that run no command."""
 
 
 class FactReader(AsksSudo, Protocol):
-    """One host. Its methods raise ReadError."""
+    """One host whose facts can be read. Its methods raise ReadError."""
 
     async def read_fact[ValueT](self, fact: Fact[ValueT]) -> ValueT: ...
 
@@ -72,7 +75,7 @@ class HostName(Fact[str]):
 
 
 class TotalMemory(Fact[int]):
-    """In bytes."""
+    """The memory of the host, in bytes."""
 
     def make_argv(self) -> Sequence[str]:
         return "cat", "/proc/meminfo"
@@ -92,7 +95,7 @@ class CpuCount(Fact[int]):
 
 
 class Uptime(Fact[float]):
-    """In seconds."""
+    """The time since the host has started, in seconds."""
 
     def make_argv(self) -> Sequence[str]:
         return "cat", "/proc/uptime"

@@ -13,7 +13,7 @@ OWN_ROOT_PROPERTIES = ("RootDirectory", "RootImage")
 
 
 class AreProcessesHidden(Fact[bool]):
-    """Then a process that is not in /proc may still run."""
+    """Whether /proc hides the processes of other users. If so, a process that is not listed there may still run."""
 
     may_fail = True
 
@@ -30,11 +30,11 @@ class MainProcess(Immutable):
     unit: str
     pid: int
     user: str
-    """A name or a number."""
+    """The user that it runs as: a name or a number."""
 
 
 async def list_main_processes(commands: CommandRunner, patterns: Sequence[str]) -> list[MainProcess]:
-    """Of the matching units that run, and see the files of the host. Raises ReadError."""
+    """Return the main processes of the matching units that run, and see the files of the host. Raises ReadError."""
     units = await commands.read_fact(MatchingUnits(patterns, ("Id", "MainPID", "User", *OWN_ROOT_PROPERTIES)))
     return [
         MainProcess(unit.get("Id", ""), pid, unit.get("User") or "root")

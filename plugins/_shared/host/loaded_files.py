@@ -72,6 +72,6 @@ async def find_changeable_path(commands: CommandRunner, files: Sequence[str], us
 
 
 async def has_newer_files(commands: CommandRunner, unit: str, paths: Sequence[str]) -> bool:
-    """False only if the running process has started with all files below these paths. Raises ReadError."""
+    """Whether a file below these paths may be newer than the unit's running process. Raises ReadError."""
     result = await commands.run(["sh", "-c", NEWER_FILES_SCRIPT, "sh", unit, *paths])
     return bool(result.status or result.stdout)

@@ -41,7 +41,7 @@ class LocalShell:
 
 
 async def _communicate(process: Process, stdin: bytes) -> tuple[str, str]:
-    """As `Process.communicate`, but it keeps only the beginning of a long output."""
+    """Send the input, and return stdout and stderr. Unlike `Process.communicate`, it truncates a long output."""
     assert process.stdin
     assert process.stdout
     assert process.stderr

@@ -20,7 +20,7 @@ HEADER_PATTERN = re.compile(
     re.IGNORECASE,
 )
 NEGATED_CLAUSE_PATTERN = re.compile(rf"\bnot {VERB_SYNTAX}(?: {AGENT_SYNTAX})?", re.IGNORECASE)
-"""It may be about other files, so the rest of the header counts."""
+"""A clause such as `not managed by Ansible`. It may be about other files, so the rest of the header counts."""
 PAST_PATTERN = re.compile(rf"\b(?:no longer|formerly|previously) {VERB_SYNTAX}", re.IGNORECASE)
 BLOCK_PATTERN = re.compile(r"\s*#.*\b(BEGIN|END) ANSIBLE MANAGED|\s*#\W*(start|end) managed zone", re.IGNORECASE)
 MAX_HEADER_LINES = 60

@@ -54,7 +54,10 @@ class MountView(api.Immutable):
 
 
 async def read_mount_view(commands: CommandRunner, pid: int) -> MountView | None:
-    """None if a table is not complete, as for a process that has entered a chroot. Raises ReadError."""
+    """Return the mounts of a process and of its host.
+
+    The result is None if a table is not complete, as for a process that has entered a chroot. Raises ReadError.
+    """
     reads = (commands.run(["cat", f"/proc/{name}/mountinfo"]) for name in (pid, "self"))
     results = await api.run_together(*reads)
     if any(result.status or TRUNCATION_MARK in result.stdout for result in results):

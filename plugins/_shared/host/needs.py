@@ -14,7 +14,7 @@ DEFECT_BY_KIND = {"program": "is missing or not executable", "unit": "is missing
 
 
 class Need(Immutable):
-    """With the setting that names it."""
+    """A path, program, user, group or unit that a start needs, with the setting that names it."""
 
     kind: NeedKind
     name: str
@@ -22,7 +22,10 @@ class Need(Immutable):
 
 
 async def find_unmet_needs(commands: CommandRunner, needs: Sequence[Need], fix: str) -> Verification | None:
-    """None if all exist. A path in a folder that this user cannot enter is not checked. Raises ReadError."""
+    """Return a failed check if one of these needs is missing, or None if all exist.
+
+    A path in a folder that this user cannot enter makes the result "not checked". Raises ReadError.
+    """
     if not needs:
         return None
     argv = ["sh", "-c", SCRIPT, "sh", *(word for need in needs for word in (need.kind, need.name))]

@@ -48,7 +48,7 @@ class FollowsOutput(Protocol):
 
 
 class CommandRunner:
-    """One host. If sudo is configured, every change uses it, and a read only if it is `privileged`."""
+    """Runs commands on one host. If sudo is configured, every change uses it, and a read only if it is `privileged`."""
 
     def __init__(
         self, shell: Shell, deadline_s: float, *, sudo: bool = False, host: str = "", label: str = "", node: str = ""
@@ -78,19 +78,25 @@ class CommandRunner:
         return runner
 
     def with_masked_keys(self) -> Self:
-        """For commands that can print a configuration or its errors, which may contain a private key."""
+        """Return a runner that masks private keys, for commands that can print a configuration or its errors."""
         runner = copy(self)
         runner._masks_keys = True
         return runner
 
     def with_watched_file(self, path: str, *related: str) -> Self:
-        """For reads that depend only on these files. They are repeated after a change, and under the lease."""
+        """Return a runner for reads that depend only on these files.
+
+        Such a read is repeated after a change, and under the lease.
+        """
         runner = copy(self)
         runner._watched_paths = (path, *related) if path.startswith("/") else ()
         return runner
 
     async def read_fact[ValueT](self, fact: Fact[ValueT]) -> ValueT:
-        """Raises ReadError if its command hangs, fails, or prints too much or something unexpected."""
+        """Return the value of a fact.
+
+        Raises ReadError if its command hangs, fails, or prints too much or something unexpected.
+        """
         command = replace(self.make_command(fact.make_argv(), privileged=fact.needs_root), max_age_s=fact.max_age_s)
         result = await self._read_completely(command, None if fact.may_fail else (0,))
         with reject_malformed(f"unexpected output of {command.argv[0]} on {self.host_label or 'the host'}"):
@@ -123,15 +129,20 @@ class CommandRunner:
         return await self._read(replace(question, timeout_s=self._deadline_s))
 
     def get_output(self, result: Completed) -> str:
-        """Raises ReadError with the host and the program's own error. It suggests no sudo rule, unlike `read`."""
+        """Return the output of a command that has succeeded.
+
+        Otherwise it raises ReadError with the host and the program's own error. Unlike `read`, it suggests no sudo
+        rule.
+        """
         if result.status:
             raise ReadError(f"{self.host_label}: {describe_failure(result)}")
         return result.stdout
 
     async def change(self, argv: Sequence[str], *, statuses: Sequence[int] = (0,), is_first: bool = True) -> None:
-        """Raises Refused if the exit status is not one of `statuses`, and Unclear if the command did not finish.
+        """Run a command that changes the host.
 
-        Only the first command of a change can be refused: after it, something has changed, so a failure is unclear.
+        Raises Refused if the exit status is not one of `statuses`, and Unclear if the command did not finish. Only the
+        first command of a change can be refused: after it, something has changed, so a failure is unclear.
         """
         result = await self.send_change(argv, error_prefix=f"'{self.format_command(argv)}' on {self.host_label}: ")
         if result.status not in statuses:
@@ -175,7 +186,10 @@ class CommandRunner:
         return True
 
     async def is_allowed_by_sudo(self, argv: Sequence[str]) -> bool:
-        """Ask without running the command, because sudo reports a refused one to root. Raises ReadError."""
+        """Whether sudo allows a command.
+
+        It is not run, because sudo reports a refused one to root. Raises ReadError.
+        """
         return not await sudo.find_denied_command(self, [self.make_command(argv).sudo_arguments])
 
     async def find_sudo_problem(self, argvs: Sequence[Sequence[str]], pattern: str = "") -> str:
@@ -287,7 +301,10 @@ def _get_typed_argv(command: HostCommand) -> list[str]:
 
 
 def make_node_runner(context: Context, deadline_s: float, *, host: str = "", sudo: bool = False) -> CommandRunner:
-    """For the plugin of a node, on its own host or a configured one. Raises ValueError for invalid settings."""
+    """Return the runner for the plugin of a node, on the node's own host or on `host`.
+
+    Raises ValueError for invalid settings.
+    """
     if deadline_s <= 0:
         raise ValueError("deadline_s must be more than 0")
     if context.shells is None:

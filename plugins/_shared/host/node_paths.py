@@ -5,7 +5,7 @@ import re
 
 NODE_PLACEHOLDER = "{node}"
 PLAIN_PATH_PATTERN = re.compile(r"(/[\w.@+~-]+)+", re.ASCII)
-"""sudo compares arguments as one text, so a rule for a path with a space would allow other files too."""
+"""A path with only plain characters. sudo compares arguments as one text, so a space would allow other files too."""
 PLAIN_CHARACTERS = "only letters, digits and . _ - + @ ~"
 
 
@@ -18,7 +18,7 @@ def fill_in_node(path: str, node: str) -> str:
 
 
 def require_plain_file(key: str, path: str) -> None:
-    """Raises ValueError, which names the setting `key`."""
+    """Raise a ValueError that names the setting `key`, unless its path is absolute and has only plain characters."""
     is_plain = PLAIN_PATH_PATTERN.fullmatch(path.replace(NODE_PLACEHOLDER, "node"))
     if not is_plain or posixpath.normpath(path) != path:
         raise ValueError(f"{key}: expected an absolute path with {PLAIN_CHARACTERS}, and no `..`; got {path!r}")

@@ -14,7 +14,7 @@ TRUNCATION_MARK = "\n(truncated here: the output is larger than 256 KiB)\n"
 CHUNK_BYTES = 64 * 1024
 MAX_EXCERPT_LENGTH = 200
 MAX_ERROR_LINES = 2
-"""Many programs print what failed and why on separate lines."""
+"""How many lines of an error are shown. Many programs print what failed and why on separate lines."""
 NO_ERROR_PATTERN = re.compile(
     r"^(\S+: )*\[?(warning|warn|notice|note|info|hint)[]:]|level=(warning|info)|^\S+ [0-9.]+ \(\S+\)$"
     r"|^sudo: unable to resolve host|^File descriptor \d+ .* leaked|^See .* for details|^Try .*--help",
@@ -25,14 +25,14 @@ ERROR_PATTERN = re.compile(
     r"error|fail|fatal|emerg|denied|refused|invalid|cannot|can't|couldn't|unable|\bnot?\b", re.IGNORECASE
 )
 _limit_bytes = ContextVar("output_limit_bytes", default=MAX_OUTPUT_BYTES)
-"""Not a parameter of `Shell.run`, because the shells of existing plugins would not accept it."""
+"""The output limit of the current task. It is no parameter of `Shell.run`: existing plugins would not accept one."""
 
 
 class Stream(Protocol):
-    """The readers of asyncio and asyncssh."""
+    """A stream of bytes, such as the readers of asyncio and asyncssh."""
 
     async def read(self, n: int, /) -> bytes:
-        """At most `n` bytes; none at the end."""
+        """Return at most `n` bytes, and none at the end of the stream."""
         ...
 
 

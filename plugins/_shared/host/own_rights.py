@@ -17,10 +17,10 @@ class NoRootRights(Refused):
 
 
 async def make_root_runner(commands: CommandRunner) -> CommandRunner:
-    """The same host, where changes and privileged reads run as root. Raises NoRootRights or ReadError.
+    """Return a runner for the same host whose changes and privileged reads run as root.
 
-    It only asks sudo, which reports a refused command to root. Send changes with `send_change`, because the error of
-    `change` would propose a rule.
+    sudo is only asked, because it reports a refused command to root. Send changes with `send_change`, because the error
+    of `change` would propose a rule. Raises NoRootRights or ReadError.
     """
     login = await commands.read_fact(LoginName())
     if login == "root":

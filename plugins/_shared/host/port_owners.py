@@ -8,11 +8,11 @@ from console.api import Clue, ClueKind, NodeLine
 from plugins._shared.host.programs import list_programs
 
 SHARED_UNIT_PATTERN = re.compile(r"(docker|containerd|podman|sshd?|cron|user@\d+)\.\w+|.*\.scope")
-"""They hold ports for other programs, such as a container or a login, and their stop would end more than that one."""
+"""The units that hold ports for other programs, such as a container or a login. Their stop would end more."""
 
 
 def make_taken_port_clue(owner: str, port: int, *, may_be_stopped: bool) -> Clue:
-    """`owner` is a unit; empty if it is unknown."""
+    """Return the clue that a unit has taken a port. `owner` is empty if that unit is unknown."""
     name = owner.removesuffix(".service") or "another program"
     return Clue(
         kind=ClueKind.LISTENER,
@@ -24,7 +24,11 @@ def make_taken_port_clue(owner: str, port: int, *, may_be_stopped: bool) -> Clue
 
 
 def may_stop(owner: str, node: str, nodes: Sequence[NodeLine]) -> bool:
-    """Not if a node on the same machine may need this unit. Its port is then more likely right than that of `node`."""
+    """Whether an operator may be told to stop the unit `owner`, which has the port of `node`.
+
+    That is not so if a node on the same machine may need the unit. Its port is then more likely right than that of
+    `node`.
+    """
     if not owner or SHARED_UNIT_PATTERN.fullmatch(owner):
         return False
     machines = {each.machine_name for each in nodes if each.name == node}

@@ -15,7 +15,7 @@ LIST_PROCESSES_SCRIPT = load_script(__file__, "list_processes.sh")
 TCP_ESTABLISHED = "01"
 UID_COLUMN = 7
 INODE_COLUMN = 9
-"""In /proc/net/tcp."""
+"""Both are columns of /proc/net/tcp, counted from 0."""
 
 
 class ProcessListError(ReadError):
@@ -39,7 +39,7 @@ class HostProcess(Immutable, kw_only=True):
 
     @property
     def in_container(self) -> bool:
-        """Its paths may not be those of the host."""
+        """Whether it runs in a container, so that its paths may not be those of the host."""
         return self.pid != self.namespace_pid
 
     def get_option_values(self, option: str) -> list[str]:

@@ -28,7 +28,7 @@ class ProgramTest(Immutable, kw_only=True):
 
     arguments: Sequence[str]
     short_arguments: Sequence[str] = ()
-    """Without options that only select how it runs; for sudo-rs, and for rules that were written for other uses."""
+    """The arguments without options that only select how it runs; for sudo-rs, and for rules written for other uses."""
     files: Sequence[str]
     """The files at which it begins to read; they may have wildcards."""
     include_folder: str
@@ -41,7 +41,7 @@ class TestableProgram(Immutable):
     program: Program
     error_pattern: re.Pattern[str]
     make_test: Callable[[str, Sequence[str], Mapping[str, str]], ProgramTest]
-    """From the path, the arguments and the variables of the start."""
+    """Makes the test from the path, the arguments and the variables of the start."""
 
     @property
     def name(self) -> str:
@@ -49,7 +49,10 @@ class TestableProgram(Immutable):
 
 
 def find_program(path: str) -> TestableProgram | None:
-    """An init script has the name of its program, but other arguments."""
+    """Return the program with a test that this path runs, or None.
+
+    An init script does not count: it has the name of its program, but other arguments.
+    """
     matching = (testable for testable in TESTABLE_PROGRAMS if testable.program.is_run_by(path))
     return None if "/init.d/" in path else next(matching, None)
 
@@ -82,7 +85,7 @@ def _make_nginx_test(path: str, arguments: Sequence[str], variables: Mapping[str
 
 
 def _make_apache_test(path: str, arguments: Sequence[str], variables: Mapping[str, str]) -> ProgramTest:
-    """Debian's unit runs `apachectl start`, which reads `envvars`; that of RHEL runs httpd."""
+    """Return Apache's test. Debian's unit runs `apachectl start`, which reads `envvars`; that of RHEL runs httpd."""
     options = _omit(_group_options(arguments), "-k", "start")
     if _get_prefix(path) or basename(path) == "httpd":
         root = _get_prefix(path) or "/etc/httpd"
@@ -125,7 +128,10 @@ def _get_prefix(path: str) -> str:
 
 
 def _group_options(arguments: Sequence[str]) -> Options:
-    """All words up to the next option are one value, because systemctl shows `-g 'daemon on;'` without its quotes."""
+    """Group the arguments into options with their values.
+
+    All words up to the next option are one value, because systemctl shows `-g 'daemon on;'` without its quotes.
+    """
     groups: list[list[str]] = []
     for word in arguments:
         if word.startswith("-") or not groups:

@@ -8,22 +8,22 @@ from console.api import Immutable
 
 
 class Program(Immutable, kw_only=True):
-    """Units, paths and packages are shell patterns."""
+    """One known program. Its units, paths and packages are shell patterns."""
 
     name: str
     roles: tuple[str, ...]
     executable_pattern: str
-    """A regular expression."""
+    """A regular expression for the name of its executable."""
     unit_patterns: tuple[str, ...]
-    """Without `.service`."""
+    """The names of its units, without `.service`."""
     config_patterns: tuple[str, ...] = ()
     """Its main configuration, unless its unit names another one."""
     extra_config_patterns: tuple[str, ...] = ()
     """What it reads without an `include`."""
     folder_patterns: tuple[str, ...]
-    """Where a change can affect it."""
+    """The folders in which a change can affect it."""
     package_patterns: tuple[str, ...]
-    """The most relevant first."""
+    """The names of its packages, the most relevant first."""
 
     def is_run_by(self, path: str) -> bool:
         return re.fullmatch(self.executable_pattern, basename(path)) is not None

@@ -22,10 +22,10 @@ SCRIPT = load_functions(REPLACE_FILE_PATH) + load_script(__file__, "root_files.s
 EXAMINE_SCRIPT = load_script(__file__, "examine_file.sh")
 COMMAND_TIMEOUT_S = 20.0
 MIN_BYTES_PER_S = 256 * 1024
-"""A large file gets further time, for a slow connection."""
+"""The slowest connection that is assumed: a large file gets further time at this rate."""
 MAX_FILE_BYTES = 2**20
 RECORDING_PATTERN = re.compile(r"(?<![!\w])log_(input|output|stdin|stdout)\b")
-"""With these options, sudo writes what a command reads or prints to a disk."""
+"""The options with which sudo writes what a command reads or prints to a disk."""
 
 
 class RootFiles:
@@ -67,7 +67,7 @@ class RootFiles:
         return root.get_output(result).strip() == "kept"
 
     async def read(self, path: str) -> bytes:
-        """It is sent like a change, because the answers to reads are shared and kept."""
+        """Return the content of a file. It is read like a change, because the answers to reads are shared and kept."""
         try:
             with override_output_limit(2 * MAX_FILE_BYTES):
                 output = await self._send("read", _make_argv("read_content", path, MAX_FILE_BYTES), path)

@@ -6,13 +6,13 @@ from console.api import HostCommand
 
 
 class RunningProgram(Protocol):
-    """The program must end when its input ends."""
+    """A program that runs on a host, with its input and output. It must end when its input ends."""
 
     @property
     def has_ended(self) -> bool: ...
 
     def write(self, data: bytes) -> None:
-        """Raises ShellError."""
+        """Send data to its input. Raises ShellError."""
 
     async def read_line(self, limit_bytes: int) -> bytes:
         """The next line without its line break. Raises ShellError, with the program's error if it has ended."""
@@ -26,4 +26,4 @@ class StartsPrograms(Protocol):
     """A shell that can keep a program running."""
 
     async def start(self, command: HostCommand) -> RunningProgram:
-        """Raises ShellError."""
+        """Start a program, and leave it running. Raises ShellError."""

@@ -33,14 +33,14 @@ class ServiceScope(Immutable, kw_only=True):
     published_ports: frozenset[int] = frozenset()
     """The ports that the host forwards to it."""
     hostname: str = ""
-    """Empty: that of the host."""
+    """The host name that its processes see; empty for that of the host."""
 
 
 class Listener(Immutable):
     """A listening TCP socket."""
 
     ip: str
-    """As ss prints it: `0.0.0.0` and `*` are all addresses."""
+    """Its address as ss prints it: `0.0.0.0` and `*` are all addresses."""
     port: int
     cgroup: str
     pids: frozenset[int]
@@ -67,7 +67,10 @@ class Listeners(Fact[list[Listener]]):
 
 
 async def verify_service_process(commands: CommandRunner, scope: ServiceScope, process: NodeProcess) -> Verification:
-    """Compare by process ID; where that decides nothing, by port. Raises ReadError if the host cannot be read."""
+    """Check that a service runs the process of a node: by process ID or, where that decides nothing, by port.
+
+    Raises ReadError if the host cannot be read.
+    """
     pids = await list_pids(commands, scope)
     by_id = await _compare_process_id(commands, scope, pids, process)
     result = by_id or await _compare_ports(commands, scope, pids, process)
@@ -91,6 +94,7 @@ async def list_pids(commands: CommandRunner, scope: ServiceScope) -> set[int]:
 async def _compare_process_id(
     commands: CommandRunner, scope: ServiceScope, pids: set[int], process: NodeProcess
 ) -> Verification | None:
+    """Check that a service has the process with the node's ID; return None if the IDs decide nothing."""
     if process.pid is None or not pids:  # a service without processes may control them by other means
         return None
     title = f"the process of {process.node} (PID {process.pid})"
@@ -120,7 +124,10 @@ async def _compare_process_id(
 async def _compare_ports(
     commands: CommandRunner, scope: ServiceScope, pids: set[int], process: NodeProcess
 ) -> Verification:
-    """A port outside of the service proves nothing: a web server may pass its requests on to the service."""
+    """Check that a service listens on a port of the node.
+
+    A port outside of the service proves nothing: a web server may pass its requests on to the service.
+    """
     if not process.ports:
         detail = f"neither the process nor the port of {process.node} is known"
         return Verification(None, detail, f"check on its host that {scope.label} runs {process.node}")

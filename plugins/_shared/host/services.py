@@ -32,12 +32,15 @@ CONTAINER_FIELDS = (
     *(".NetworkSettings.Ports", ".HostConfig.Memory", ".HostConfig.NanoCpus"),
     *(".State.Pid", ".NetworkSettings.Networks"),
 )
-"""Not the environment, which has secrets."""
+"""What is read about a container. Its environment is left out, because it has secrets."""
 CONTAINER_INSPECT_FORMAT = f"[{','.join('{{json ' + name + '}}' for name in CONTAINER_FIELDS)}]"
 NOT_INSTALLED_STATUS = 127
 USES_PODMAN_SCRIPT = """[ -n "$CONTAINER_HOST$CONTAINER_CONNECTION" ] || [ -d ~/.config/containers ] ||
   grep -lsx conmon /proc/[0-9]*/comm | xargs -r stat -c %u | grep -qx "$(id -u)" """
-"""Its status is 1 for a user without containers. Podman's first command would create a storage in that user's home."""
+"""Ends with status 1 for a user without containers.
+
+Podman's first command would create a storage in that user's home.
+"""
 FIND_CONTAINER_SCRIPT = "grep -qsE '^(conmon|containerd-shim)' /proc/[0-9]*/comm"
 CRON_PATTERN = re.compile(r"(?<![a-z])(crond?|supercronic)(?![a-z])")
 INIT_WORD_PATTERN = re.compile(r"(?:.*/)?(?:tini|dumb-init|catatonit|docker-init)|-[gsvw]*|--")
@@ -55,11 +58,11 @@ class Service(api.Immutable, kw_only=True):
     process_id: int = 0
     user_id: int = 0
     compose_project: str = ""
-    """Of Docker Compose."""
+    """The project of Docker Compose that a container belongs to."""
     container_id: str = ""
-    """Its first digits."""
+    """The first digits of a container's ID."""
     ips: tuple[str, ...] = ()
-    """Of a container with a network of its own."""
+    """The IP addresses of a container with a network of its own."""
     host_names: tuple[str, ...] = ()
     """The names under which other containers reach it."""
     ports: tuple[tuple[int, int], ...] = ()
@@ -72,23 +75,26 @@ class Service(api.Immutable, kw_only=True):
     runtime_folders: tuple[str, ...] = ()
     """The folders in /run that systemd creates for a unit."""
     mounts: tuple[tuple[str, str], ...] = ()
-    """Path in the container, and path on the host."""
+    """Each mounted path in the container, with that on the host."""
 
     @property
     def own_arguments(self) -> tuple[str, ...]:
-        """Without those of an init program that only starts the real command, as in `tini -- supercronic`."""
+        """The arguments without an init program that only starts the real command, as in `tini -- supercronic`."""
         return tuple(dropwhile(INIT_WORD_PATTERN.fullmatch, self.arguments))
 
     @property
     def runs_cron(self) -> bool:
-        """By its name or its command: a container for cron usually has the image of the application."""
+        """Whether it runs cron, by its name or its command. Its image is usually that of the application."""
         return any(CRON_PATTERN.search(word) for word in (self.name, *self.own_arguments[:1]))
 
     def matches_program(self, pattern: str) -> bool:
         return any(re.fullmatch(pattern, name) for name in (self.program, self.name.removesuffix(".service")))
 
     def to_host_path(self, path: str) -> str:
-        """Empty for a relative path, and for one that exists only in a container."""
+        """Return where the host has a path of this service.
+
+        The result is empty for a relative path, and for one that exists only in a container.
+        """
         for inside, outside in sorted(self.mounts, reverse=True):
             if PurePosixPath(path).is_relative_to(inside):
                 return str(outside / PurePosixPath(path).relative_to(inside))
@@ -101,14 +107,14 @@ async def read_command_stdout(shell: api.Shell, *argv: str) -> str:
 
 
 async def read_arguments(shell: api.Shell, service: Service) -> Sequence[str]:
-    """Those of its process if it runs, because a unit often takes them from a variable."""
+    """Return the arguments of a service; for a running unit, those of its process, which may come from a variable."""
     pid = service.process_id if service.plugin == "systemd" else 0
     running = await read_command_stdout(shell, "cat", f"/proc/{pid}/cmdline") if pid else ""
     return running.split("\0") if running else service.arguments
 
 
 async def list_units(shell: api.Shell, names: Sequence[str] = ("*",)) -> list[Service]:
-    """Those that run, or that are started with the host. The names may have wildcards."""
+    """Return the service units that run, or that are started with the host. The names may have wildcards."""
     fact = MatchingUnits([f"{name}.service" for name in names], UNIT_PROPERTIES)
     units = await CommandRunner(shell, DEADLINE_S).read_fact(fact)
     in_use = (unit for unit in units if unit.get("ActiveState") == "active" or unit.get("UnitFileState") == "enabled")
@@ -135,7 +141,10 @@ def _parse_unit(unit: Mapping[str, str]) -> Service:
 
 
 async def has_running_container(shell: api.Shell, root: api.Shell | None = None) -> bool:
-    """This asks no engine, because the question would start an idle one. With `hidepid`, only root sees them."""
+    """Whether any container runs on the host.
+
+    No engine is asked, because the question would start an idle one. With `hidepid`, only root sees the processes.
+    """
     is_hidden = await CommandRunner(shell, DEADLINE_S).read_fact(AreProcessesHidden())
     viewer = root if root and is_hidden else api.ReadingShell(shell)
     return not (await viewer.run(["sh", "-c", FIND_CONTAINER_SCRIPT])).status

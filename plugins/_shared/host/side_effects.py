@@ -25,7 +25,7 @@ SEARCH_SCRIPT = (
 )
 CLOSED_PATTERN = re.compile(r"^grep: (.+): Permission denied$", re.MULTILINE)
 FIND_MISSING_SCRIPT = 'for path; do if [ -x "${path%/*}/" ] && [ ! -e "$path" ]; then echo "$path"; fi; done'
-"""In a missing folder, the test fails instead."""
+"""Prints the missing paths whose folder exists. In a missing folder, the test fails instead of creating one."""
 FIND_HIDDEN_SCRIPT = (
     'for path; do known=$path; until [ -e "${known:-/}" ]; do known=${known%/*}; done; '
     '[ "$known" = "$path" ] || [ -x "$known/" ] || echo "$path"; done'
@@ -35,7 +35,7 @@ DEFAULT_USER_BY_FOLDER = {
     "/var/lib/nginx/tmp": "nginx",
     "/var/cache/nginx/client_temp": "nginx",
 }
-"""The temporary folders of the packages of Debian, RHEL and nginx.org."""
+"""The default owner of the temporary folder in the packages of Debian, RHEL and nginx.org."""
 FIND_FOREIGN_SCRIPT = (
     'while [ $# -gt 0 ]; do [ ! -e "$1" ] || find -H "$1" -maxdepth 0 ! -user "$2" -printf "%p to the user $2\\n"; '
     "shift 2; done"
@@ -48,7 +48,7 @@ async def describe_side_effect(
     are_newer: Callable[[Sequence[str]], Awaitable[bool]],
     find_host_path: Callable[[str], str] | None = None,
 ) -> str:
-    """Empty if the test of these files is not seen to write. Raises ReadError.
+    """Return what the test of these files would write, or an empty text if nothing is seen. Raises ReadError.
 
     `are_newer` answers whether files may have changed since the start of the program. For a container,
     `find_host_path` translates the paths in them; it returns nothing for one that is not mounted.
@@ -84,7 +84,7 @@ async def describe_side_effect(
 
 
 async def _look_for_outputs(commands: CommandRunner, paths: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Those that are missing, and those that a closed folder hides."""
+    """Return the paths that are missing, and those that a closed folder hides."""
     argv = ["sh", "-c", FIND_MISSING_SCRIPT, "sh", *paths]
     missing, hidden = await run_together(
         commands.read(argv), commands.read(["sh", "-c", FIND_HIDDEN_SCRIPT, "sh", *paths])

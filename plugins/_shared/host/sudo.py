@@ -18,9 +18,9 @@ from plugins._shared.host.file_owners import LIST_CHANGEABLE_FUNCTION, PathOwner
 from plugins._shared.host.scripts import REPLACE_FILE_PATH, load_script
 
 RULES_MAX_AGE_S = 5.0
-"""Each question to sudo adds a line to the log of the host."""
+"""How long the list of rules is kept. Each question to sudo adds a line to the log of the host."""
 PERMISSION_MAX_AGE_S = 4 * 3600.0
-"""Of the answer about one command, while the rules stay the same."""
+"""How long the answer about one command is kept, while the rules stay the same."""
 RULE_PATHS = ("/etc/sudoers", "/etc/sudoers.d")
 NO_PASSWORD_OPTION = "!authenticate"
 PASSWORD_MARK = "The password of this user is available"
@@ -28,7 +28,7 @@ PASSWORD_MARK = "The password of this user is available"
 PASSWORD_FIX = "if it needs a password, turn on `ask_sudo_password` in [shell] and enter it with `:sudo`"
 ENTER_PASSWORD_FIX = "to enter it, type `:sudo` in the console, or repeat the command"
 ANY_PROGRAM = "/any-program"
-"""Only the rule `ALL` matches a program that does not exist."""
+"""A program that does not exist, so that only the rule `ALL` matches it."""
 DENIAL_PATTERN = re.compile(
     r"^(sudo|sudo-rs): .*(password is required|terminal is required|askpass|authentication|PAM error|I'm afraid)"
     r"|^((sudo|sudo-rs): )?Sorry, user .* (not allowed|may not run)",
@@ -55,7 +55,10 @@ MIN_SUDO_VERSION_FOR_REGEX = (1, 9, 10)
 
 
 def make_sudo_question(options: Sequence[str], max_age_s: float, depends_on: str) -> HostCommand:
-    """Unless something else is given, its answer depends on the files of the rules."""
+    """Return the command that asks sudo with these options.
+
+    Its answer is kept while `depends_on` stays the same or, without that, while the files of the rules do.
+    """
     paths = () if depends_on else RULE_PATHS
     return HostCommand(
         argv=tuple(options), uses_sudo=True, max_age_s=max_age_s, depends_on=depends_on, watched_paths=paths
@@ -134,7 +137,7 @@ def _parse_rules(rules: str) -> Iterator[_InstalledRule]:
 
 
 def _matches_rule(command: str, pattern: str) -> bool:
-    """A pattern without arguments allows any; `""` allows none."""
+    """Whether a pattern of sudoers allows a command. A pattern without arguments allows any; `""` allows none."""
     if pattern in ("ALL", command):  # sudo-rs lists `[` without an escape, because it is no wildcard there
         return True
     program, _, arguments = command.partition(" ")
