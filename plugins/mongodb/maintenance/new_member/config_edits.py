@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 import yaml
 
 from console import api
-from plugins._shared.mongod_config import compose_config, find_ini_line, parse_ini
+from plugins._shared.mongod_config import compose_config, find_ini_line, parse_ini, parse_nodes
 from plugins.mongodb.maintenance.config_text import append_line, find_lines, parse_settings, remove_setting, set_value
 
 from .old_format import OLD_NAME_BY_SETTING, PARAMETER_PREFIX, format_old_value
@@ -38,7 +38,9 @@ def _edit_yaml(text: str, name: str, value: str | None) -> Iterator[str]:
     """The text after each edit."""
     expected = {key: item for key, item in parse_settings(text).items() if key not in (name, _get_ssl_name(name))}
     for removed in dict.fromkeys([_get_ssl_name(name), name]):
-        if removed in parse_settings(text) and (removed != name or value is None):
+        if removed not in parse_settings(text):
+            continue
+        if removed != name or value is None or _has_several_lines(text, name):
             *earlier, text = _comment_out(text, removed)
             yield from (*earlier, text)
     if value is not None:
@@ -47,6 +49,12 @@ def _edit_yaml(text: str, name: str, value: str | None) -> Iterator[str]:
         yield text
     if parse_settings(text) != expected:
         raise api.Refused(f"{name} cannot be changed without changing another setting")
+
+
+def _has_several_lines(text: str, name: str) -> bool:
+    """Whether the value of this setting has several lines. One edit would bring their comments into the plan."""
+    node = parse_nodes(text)[name]
+    return bool(node.start_mark.line != node.end_mark.line)
 
 
 def _get_ssl_name(name: str) -> str:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from console.api import Refused
+from console.api import NeededFile, Refused
 from plugins.mongodb.maintenance.config_text import parse_settings, read_setting, replace_setting
 from plugins.mongodb.maintenance.new_member.config_edits import plan_edits
 
@@ -66,10 +66,13 @@ def test_the_comments_of_a_removed_setting_stay(text: str, expected: str) -> Non
     "value",
     ["[a, # first\n    'b #c']", "\n    - a # first\n    - b#c", ">- # first\n    a,b #c"],
 )
-def test_the_comments_inside_a_replaced_value_stay(value: str) -> None:
+def test_the_comments_inside_a_replaced_value_stay_and_are_in_no_plan(value: str) -> None:
     text = f"net:\n  bindIp: {value}\n  # next\n  port: 1\n"
-    *_, (_, edited) = plan_edits(text, {"net.bindIp": "d"})
-    assert [line.strip() for line in edited.splitlines() if "#" in line] == ["# first", "# next"]
+    versions = plan_edits(text, {"net.bindIp": "d"})
+    edited = versions[-1][1]
+    assert "# first" in edited
+    assert "# next" in edited
+    assert "first" not in repr(NeededFile.from_versions("mongod.conf", text, versions))
     assert parse_settings(edited) == {"net.bindIp": "d", "net.port": "1"}
 
 
