@@ -26,6 +26,11 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "an unread load balancer still uses the only server of a backend, which is held": (
+        Site(shares_machines=True, admin_servers=("app1",), has_probe=False),
+        [Act("move-address", "lb1"), Fault("console link", "db2"), Wait(12), Act("maint", "app1"), FollowCard()],
+        "run ready app1",
+    ),
     "a drain cannot be written into a broken file": (
         Site(),
         [Fault("broken file", "lb1"), Wait(6), Act("drain", "app3")],

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from console.change.actions.balancers.handover import may_take_away_backend
 from console.change.planning.prediction import predict_operations
 from console.change.repair.search import RepairSearch
 from console.change.values.plan import Plan
@@ -77,7 +78,8 @@ def _list_competitors(
                 known.add((step.action, step.target))
     for step in list_remedies(outage, snapshot):
         is_excluded = is_used_up(step, snapshot, attempts) or is_premature(step, snapshot, attempts)
-        if (step.action, step.target) not in known and not is_excluded:
+        may_harm = step.action == "start" and may_take_away_backend(snapshot, step.target)
+        if (step.action, step.target) not in known and not is_excluded and not may_harm:
             own = (search for search in searches if search.finding.subject == step.target)
             is_cause_known = searches[0].finding.severity is Severity.CRITICAL
             yield searches[0] if is_cause_known else next(own, searches[0]), step

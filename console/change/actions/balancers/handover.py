@@ -225,11 +225,24 @@ def list_move_risks(snapshot: Snapshot, own: FailoverStatus) -> Iterator[Risk]:
         yield from _list_held_backend_risks(snapshot)
 
 
-def _list_held_backend_risks(snapshot: Snapshot) -> Iterator[Risk]:
-    """For a load balancer that gets the clients of one that is not up, and follows holds that the other may lack."""
+def may_take_away_backend(snapshot: Snapshot, name: str) -> bool:
+    """Whether clients may lose a backend when this load balancer takes their address.
+
+    A peer that cannot be read may still serve them, and may have missed the holds that this one follows.
+    """
+    return _may_unread_peer_serve(snapshot, name) and bool(_list_held_backends(snapshot))
+
+
+def _list_held_backends(snapshot: Snapshot) -> set[str]:
+    """Return the backends whose servers are all held out of service by operators."""
     backends = {entry.backend for server in snapshot.app_servers for entry in server.entries}
     free = (server for server in snapshot.app_servers if not snapshot.find_hold(server.name))
-    if empty := backends - {entry.backend for server in free for entry in server.entries}:
+    return backends - {entry.backend for server in free for entry in server.entries}
+
+
+def _list_held_backend_risks(snapshot: Snapshot) -> Iterator[Risk]:
+    """For a load balancer that gets the clients of one that is not up, and follows holds that the other may lack."""
+    if empty := _list_held_backends(snapshot):
         harm = f"operators hold all servers of {join_names(empty)}, so clients get errors until `ready` returns one"
         yield Risk(RiskKind.CLIENT_HARM, harm)
 
