@@ -6,9 +6,11 @@ The tests of a changed file are, in this order:
 2. The files that `tests/nearest_tests.py` has recorded for it, which together execute all of its tested lines.
 3. If it has no such record, the other tests of its folder. That applies to a new module, a script and a runbook.
 
-The newest change is tested first, so that its mistakes are the first to be printed.
+The newest change is tested first, so that its mistakes are the first to be printed. A change of only docstrings
+and comments selects nothing.
 """
 
+import ast
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -63,16 +65,45 @@ class ChangedTests:
 def list_affected_tests(root: Path) -> Iterator[Path]:
     """The files of tests for the uncommitted changes, and then for each of the last commits."""
     nearest_tests = read_nearest_tests(root)
-    uncommitted = _run_git(root, "diff", "--name-only", "HEAD")
-    commits = _run_git(root, "log", "--name-only", f"--max-count={COMMIT_COUNT}", "--format=%x00").split("\0")
-    for names in (uncommitted, *commits):
-        paths = [Path(name) for name in names.splitlines() if name.endswith(CODE_SUFFIXES)]
+    commits = _run_git(root, "log", f"--max-count={COMMIT_COUNT}", "--min-parents=1", "--format=%H").split()
+    for before, after in [("HEAD", None), *((f"{commit}^", commit) for commit in commits)]:
+        paths = _list_changed_code(root, before, after)
         yield from map(_find_own_test, paths)
         for path in paths:
             if path in nearest_tests:
                 yield from nearest_tests[path]
             elif not path.name.startswith("test_"):
                 yield from _list_tests_of_folder(root, path)
+
+
+def _list_changed_code(root: Path, before: str, after: str | None) -> list[Path]:
+    """The files whose code differs between two commits. None stands for the files as they are now."""
+    changes = _run_git(root, "diff", "--name-status", "--no-renames", before, *([after] if after else []))
+    paths = []
+    for status, name in (line.split("\t") for line in changes.splitlines()):
+        if status == "M" and name.endswith(".py"):
+            old = _run_git(root, "show", f"{before}:{name}")
+            new = _run_git(root, "show", f"{after}:{name}") if after else (root / name).read_text()
+            if _dump_code(old) == _dump_code(new):
+                continue
+        if name.endswith(CODE_SUFFIXES):
+            paths.append(Path(name))
+    return paths
+
+
+class DocstringRemover(ast.NodeTransformer):
+    """Removes each statement that is only a constant, which includes the docstrings of fields."""
+
+    def visit_Expr(self, node: ast.Expr) -> ast.Expr | None:
+        return None if isinstance(node.value, ast.Constant) else node
+
+
+def _dump_code(text: str) -> str:
+    """The syntax of a module without its docstrings and comments, or its text if it is not valid."""
+    try:
+        return ast.dump(DocstringRemover().visit(ast.parse(text)))
+    except SyntaxError:
+        return text
 
 
 def _find_own_test(path: Path) -> Path:

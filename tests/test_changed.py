@@ -63,8 +63,8 @@ def run_tests(root: Path, *options: str) -> tuple[int, list[str]]:
 
 
 def test_the_newest_change_is_tested_first(root: Path) -> None:
-    commit(root, {"console/screens/parts/rows.py": "# older"})
-    (root / "console/engine/holds.py").write_text(f"{HOLDS}# not committed")
+    commit(root, {"console/screens/parts/rows.py": "OLDER = 1"})
+    (root / "console/engine/holds.py").write_text(f"{HOLDS}UNCOMMITTED = 1")
     expected = ["tests/engine/test_holds.py", "tests/engine/test_ending.py", "tests/screens/test_dashboard.py"]
     assert run_tests(root, "--changed=only") == (0, expected)
     others = ["tests/plugins/test_haproxy.py", "tests/plugins/test_nginx.py"]
@@ -74,14 +74,14 @@ def test_the_newest_change_is_tested_first(root: Path) -> None:
 @pytest.mark.parametrize("worker_count", [0, 2])
 def test_the_tests_that_execute_a_module_are_found_in_any_folder(root: Path, worker_count: int) -> None:
     assert run_tests(root, "--record-nearest-tests", f"--numprocesses={worker_count}")[0] == 0
-    commit(root, {"console/engine/holds.py": f"{HOLDS}# changed"})
+    commit(root, {"console/engine/holds.py": f"{HOLDS}CHANGED = 1"})
     exit_code, files = run_tests(root, "--changed=only")
     expected = ["tests/engine/test_holds.py", "tests/plugins/test_haproxy.py", "tests/plugins/test_nginx.py"]
     assert (exit_code, sorted(files)) == (0, expected)
 
 
-def test_a_changed_document_selects_nothing(root: Path) -> None:
-    commit(root, {"README.md": "New text"})
+def test_changed_documents_docstrings_and_comments_select_nothing(root: Path) -> None:
+    commit(root, {"README.md": "New text", "console/engine/holds.py": f'"""Holds."""{HOLDS}# a comment'})
     assert run_tests(root, "--changed=only") == (0, [])
 
 
