@@ -42,7 +42,7 @@ class CommandService:
         start: list[str] = []
         stop: list[str] = []
         reload: list[str] = []
-        """For a load balancer."""
+        """Command that reloads a load balancer."""
         pid: list[str] = []
         """Command that prints the ID of its main process; before a stop, the node must run in it or below it."""
         logs: list[str] = []
@@ -209,7 +209,7 @@ class CommandDisk(NodeDisk):
 
 
 def _fill_placeholders(argv: list[str], values: Mapping[str, str]) -> list[str]:
-    """A placeholder without a value becomes empty."""
+    """Return the command with these values in its placeholders. A placeholder without a value becomes empty."""
     return [PLACEHOLDER_PATTERN.sub(lambda match: values.get(match[1], ""), argument) for argument in argv]
 
 

@@ -31,7 +31,10 @@ class DockerResizer(ContainerResizer):
     _can_remove_limits = True
 
     async def _check_sudo(self, size: Size) -> str:
-        """An installed rule may allow only `--cpus`, whose limit cannot be removed."""
+        """Return the missing sudo rule, if any, and note whether sudo lets a limit be removed.
+
+        An installed rule may allow only `--cpus`, whose limit cannot be removed.
+        """
         removal = [self.engine_command, "update", *NO_CPU_LIMIT_OPTIONS, self._name]
         self._can_remove_limits = not self._commands.uses_sudo or await self._commands.is_allowed_by_sudo(removal)
         return await super()._check_sudo(size)
@@ -40,14 +43,20 @@ class DockerResizer(ContainerResizer):
         return () if self._can_remove_limits else super()._list_irremovable_limits(size)
 
     def _make_memory_options(self, memory_bytes: int) -> list[str]:
-        """A limit of swap needs one of memory, so it keeps that."""
+        """Return the options for memory. The size of the whole host removes the limit.
+
+        If swap is limited, the limit of memory stays, because that of swap needs it.
+        """
         is_whole_host = memory_bytes == self._host_size.memory_bytes
         if self._can_remove_limits and is_whole_host and self._get_swap_bytes(memory_bytes) == UNLIMITED_SWAP:
             memory_bytes = UNLIMITED_MEMORY_BYTES
         return super()._make_memory_options(memory_bytes)
 
     def _make_cpu_options(self, cpus: float) -> list[str]:
-        """A container keeps the form that it has, because Docker refuses `--cpus` together with a quota or period."""
+        """Return the options for CPUs, in the form that the container already has.
+
+        Docker refuses `--cpus` together with a quota or period.
+        """
         has_quota = self._limits.get("CpuQuota") or self._limits.get("CpuPeriod")
         if self._limits.get("NanoCpus") or not (has_quota or self._can_remove_limits):
             return super()._make_cpu_options(cpus)

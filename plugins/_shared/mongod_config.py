@@ -11,9 +11,9 @@ EXPANSION_KEYWORDS = ("__exec", "__rest")
 SEPARATOR_PATTERN = re.compile(r"(?<=:)[ \t]+|[ \t]+(?=#|\r?$)", re.MULTILINE)
 """Where mongod accepts a tab, and PyYAML does not."""
 SPECIAL_CHARACTER_PATTERN = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff\ufffe\uffff]")
-"""Ordinary text for mongod, but an error or the end of a line for PyYAML."""
+"""The characters that are ordinary text for mongod, but an error or the end of a line for PyYAML."""
 MAX_ENTRIES = 10_000
-"""Aliases can make a short file endless."""
+"""The limit for the settings of one file, because aliases can make a short file endless."""
 
 
 class Entry(Immutable):
@@ -74,7 +74,10 @@ def compose_config(text: str) -> yaml.MappingNode | None:
 
 
 def walk_entries(mapping: yaml.MappingNode, prefix: str = "") -> Iterator[Entry]:
-    """In the order of the file. A block may occur several times, and a key may contain dots."""
+    """Yield all settings and blocks below a mapping, in the order of the file.
+
+    A block may occur several times, and a key may contain dots.
+    """
     waiting = _list_entries(mapping, prefix)[::-1]
     for _ in range(MAX_ENTRIES):
         if not waiting:
@@ -123,6 +126,6 @@ def _list_entries(mapping: yaml.MappingNode, prefix: str) -> list[Entry]:
 
 
 def _list_lines(text: str) -> Iterator[tuple[int, str]]:
-    """With their numbers, and without comments and empty lines."""
+    """Yield each line with its number, without comments and empty lines."""
     lines = (line.partition("#")[0].strip() for line in text.removeprefix("\ufeff").split("\n"))
     return ((number, line) for number, line in enumerate(lines, 1) if line)

@@ -19,7 +19,10 @@ NUMBERS_PATTERN = re.compile(r"[0-9]{1,4}(\.[0-9]{1,4}){1,2}")
 
 
 def verify_kernel(version: str, kernel: str, working_kernel: str = "") -> api.Verification:
-    """`working_kernel`: one on which this mongod is known to run."""
+    """Check that a version of MongoDB runs on a kernel.
+
+    `working_kernel` is one on which this mongod is known to run.
+    """
     release, linux, working = map(_parse_numbers, (version, kernel, working_kernel))
     if release and release < FIRST_AFFECTED_VERSION:
         return api.Verification(True, f"MongoDB {version} suits every kernel")
@@ -44,6 +47,6 @@ def _is_broken(kernel: tuple[int, ...]) -> bool:
 
 
 def _parse_numbers(text: str) -> tuple[int, ...]:
-    """Those at the beginning of `8.0` or `7.0.0-14-generic`; empty for any other text."""
+    """Return the numbers at the beginning of `8.0` or `7.0.0-14-generic`; none for any other text."""
     match = NUMBERS_PATTERN.match(text)
     return tuple(map(int, match[0].split("."))) if match else ()

@@ -10,12 +10,12 @@ from plugins._shared.system_errors import find_system_error
 VALUE_MASK = "?"
 QUERY_FIELDS = ("filter", "query", "q", "pipeline", "sort")
 NESTING_OPERATORS = frozenset({"$and", "$or", "$nor", "$not", "$elemMatch", "$match", "$sort"})
-"""They contain conditions. Below other operators, even the keys may be data."""
+"""The operators that contain conditions. Below other operators, even the keys may be data."""
 NAME_PATTERN = re.compile(r"\$?[A-Za-z_][A-Za-z0-9_.]{0,63}")
 MAX_NAME_LENGTH = 64
 MAX_DEPTH = 12
 COLLECTION_COMMANDS = ("find", "aggregate", "count", "distinct", "insert", "update", "delete", "findAndModify")
-"""Their first value is the name of a collection."""
+"""The commands whose first value is the name of a collection."""
 LOG_COMMAND_FIELDS = ("command", "originatingCommand", "cmd", "cmdObj", "commandArgs")
 NAME_WORDS = frozenset(
     {"ns", "namespace", "namespaces", "db", "collection", "index", "name", "user", "mechanism", "ident", "uuid"}
@@ -31,7 +31,7 @@ SERVER_COMPONENTS = frozenset(
     {"-", "CONTROL", "NETWORK", "CONNPOOL", "ASIO", "ACCESS", "STORAGE", "RECOVERY", "WT", "WTRECOV", "WTCHKPT"}
     | {"REPL", "REPL_HB", "ELECTION", "INITSYNC", "ROLLBACK", "FTDC", "ASSERT", "WTEVICT", "WTWRTLOG"}
 )
-"""Their sentences are about the server, unless the record has one of COLLECTION_ATTRIBUTES."""
+"""The components whose sentences are about the server, unless the record has one of COLLECTION_ATTRIBUTES."""
 COLLECTION_ATTRIBUTES = frozenset({"ns", "namespace", "collectionUUID", "buildUUID", "oplogEntry", *LOG_COMMAND_FIELDS})
 LAST_WORD_PATTERN = re.compile(r"(?:UUID|[A-Z]?[a-z]+)$")
 QUOTATION_START_PATTERN = re.compile(r"""[{"`]|\[ |(?<![A-Za-z])'""")
@@ -42,7 +42,7 @@ JSON_FRAGMENT_PATTERN = re.compile(r'"[:,]["{\[\w-]|"[}\]]|\\"')
 
 
 def format_query(command: Mapping[str, Any]) -> str:
-    """For example `filter: {login: ?, age: {$gt: ?}}`."""
+    """Return the query of a command without its values, such as `filter: {login: ?, age: {$gt: ?}}`."""
     if "$truncated" in command:
         return "too long to show"
     return json.dumps(_mask_parts(command))[1:-1].replace('"', "")
@@ -73,7 +73,10 @@ def mask_attributes(component: str, attributes: Mapping[str, Any]) -> dict[str, 
 
 
 def _mask_attribute(name: str, value: Any, shows_text: bool) -> Any:
-    """A number is a measurement: mongod writes data as a document or a text."""
+    """Return the value of an attribute, masked unless its name shows that it is no data.
+
+    A number is always kept: it is a measurement, because mongod writes data as a document or a text.
+    """
     if not value or isinstance(value, int | float):
         return value
     if name in LOG_COMMAND_FIELDS:
@@ -85,7 +88,10 @@ def _mask_attribute(name: str, value: Any, shows_text: bool) -> Any:
 
 
 def _keep_system_error(value: Any, masked: Any) -> Any:
-    """The system's error text is no data, and is often the only cause that a record names."""
+    """Return the masked value, with the system's error text if the original has one.
+
+    That text is no data, and is often the only cause that a record names.
+    """
     if isinstance(value, dict):
         value = value.get("errmsg") or value.get("what") or value.get("msg")
     error = find_system_error(value) if isinstance(value, str) and value != masked else ""

@@ -16,9 +16,12 @@ DEFAULT_CONFIG_PATH = "/etc/mongod.conf"
 DEFAULT_DATA_PATH = "/data/db"
 DEFAULT_PORT = 27017
 STREAM_PREFIXES = ("/dev/std", "/dev/fd/", "/dev/null", "/proc/")
-"""A log with such a path is no file: another process would read its own output there."""
+"""The paths of a log that is no file: another process would read its own output there."""
 PRINTING_OPTIONS = frozenset({"--outputConfig", "--version"})
-"""Such a process is no server; the checks of a plan run them at the same time."""
+"""The options of a mongod that only prints, and is no server.
+
+The checks of a plan run such processes at the same time.
+"""
 COMMAND_TIMEOUT_S = 8.0
 UNIT_PATTERNS = ("mongod*",)
 DEFAULT_MONGOD_ARGUMENTS = ("--config", DEFAULT_CONFIG_PATH)
@@ -26,12 +29,12 @@ DEFAULT_PORT_BY_ROLE = {"shardsvr": 27018, "configsvr": 27019}
 SETTING_BY_OPTION = {"--port": "net.port", "--dbpath": "storage.dbPath", "--logpath": "systemLog.path"}
 ENABLING_VALUES = frozenset({"", "true", "yes", "on", "1"})
 DECIMAL_PATTERN = re.compile(r"([1-9][0-9]*)?")
-"""Or no value. mongod reads 027017 as an octal number."""
+"""A decimal number without a leading zero, or no value. mongod reads 027017 as an octal number."""
 ARGUMENT_PATTERN = re.compile(r"--?(?P<name>config|port|dbpath|logpath)(?:=(?P<value>.*))?|-f(?P<path>(?!ork$).+)?")
 
 
 def parse_arguments(arguments: Sequence[str]) -> dict[str, str]:
-    """The file, the port, the paths and the role in a sharded cluster."""
+    """Return the configuration file, the port, the paths and the role in a sharded cluster, from a command line."""
     options = {}
     for argument, following in pairwise([*arguments, ""]):
         if match := ARGUMENT_PATTERN.fullmatch(argument):
@@ -42,7 +45,7 @@ def parse_arguments(arguments: Sequence[str]) -> dict[str, str]:
 
 
 def parse_config(text: str) -> dict[str, str]:
-    """Those of `parse_arguments` in a mongod.conf. Raises Refused with line and cause."""
+    """Return the options of `parse_arguments` that a mongod.conf sets. Raises Refused with line and cause."""
     if mongod_config.find_ini_line(text):
         return parse_arguments([_convert_to_argument(*setting) for setting in mongod_config.parse_ini(text)])
     settings = mongod_config.parse_nodes(text)
@@ -66,7 +69,10 @@ def add_defaults(options: Mapping[str, str]) -> dict[str, str]:
 
 
 async def find_path_option(commands: CommandRunner, port: int, option: str) -> str:
-    """Of the process with this port, or of the package if none runs; empty if unknown. Raises ReadError."""
+    """Return the path that an option such as `--dbpath` has for the mongod with this port; empty if it is unknown.
+
+    If no mongod runs, the configuration of the package is read. Raises ReadError.
+    """
     commands = commands.with_deadline(COMMAND_TIMEOUT_S)
     found = [await _read_options(commands, arguments) for arguments in await _list_arguments(commands)]
     paths = [options.get(option, "") for options in found if add_defaults(options)["--port"] == str(port)]
@@ -75,7 +81,10 @@ async def find_path_option(commands: CommandRunner, port: int, option: str) -> s
 
 
 async def _list_arguments(commands: CommandRunner) -> Sequence[Sequence[str]]:
-    """Of each mongod outside of containers. If /proc hides them, the units that name their file are asked."""
+    """Return the arguments of each mongod outside of containers.
+
+    If /proc hides the processes, the units that name their file are asked.
+    """
     try:
         processes = await commands.read_fact(Processes("^mongod$"))
     except ProcessListError:

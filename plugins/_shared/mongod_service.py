@@ -24,7 +24,10 @@ SET_PATHS_FIX = "check `data_path` and `log_path` of the node"
 async def find_mongod_service(
     shell: api.Shell, services: Sequence[Service], port: int | None
 ) -> tuple[list[Service], dict[str, str], list[str]]:
-    """The one mongod with this port, the settings for its paths, and notes on unknown paths; none of several."""
+    """Return the service of the mongod with this port, the settings for its paths, and notes on unknown paths.
+
+    The list of services is empty unless exactly one has that port.
+    """
     found = []
     port = port or DEFAULT_PORT
     for service in services:
@@ -51,7 +54,7 @@ async def find_mongod_service(
 
 
 async def _read_options(shell: api.Shell, service: Service) -> tuple[dict[str, str], str]:
-    """From the command line and the configuration file; and what is unknown or assumed."""
+    """Return mongod's options from its command line and its file, and a note on what is unknown or assumed."""
     arguments = await read_arguments(shell, service)
     if is_wrapped := service.program in SHELL_PROGRAMS:  # as in Percona's unit; the options may be one argument
         arguments = re.findall(r"""[^\s"';<>]+""", " ".join(arguments))

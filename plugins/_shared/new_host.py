@@ -9,7 +9,7 @@ LIST_MISSING_SCRIPT = 'for path; do [ -e "$path" ] || printf "%s\\n" "$path"; do
 
 
 async def list_missing_files(host: CommandRunner, paths: Iterable[str]) -> list[str]:
-    """Those of the absolute paths that this user does not find. Raises ReadError."""
+    """Return the absolute paths among these that this user does not find. Raises ReadError."""
     absolute = [path for path in dict.fromkeys(paths) if path.startswith("/")]
     missing = (await host.read(["sh", "-c", LIST_MISSING_SCRIPT, "sh", *absolute])).splitlines()
     return [path for path in absolute if path in missing]

@@ -7,7 +7,7 @@ from functools import cache
 
 
 def find_system_error(text: str) -> str:
-    """The first one; empty if there is none."""
+    """Return the first error text of the system in this text, or an empty text if there is none."""
     found = _compile_pattern().search(text)
     return found.group() if found else ""
 

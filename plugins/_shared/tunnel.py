@@ -6,5 +6,5 @@ from console.api import Tunnel
 
 
 def fail_on_tunnel_loss(tunnel: Tunnel | None, host: str, port: int) -> AbstractAsyncContextManager[None]:
-    """See `Tunnel.detect_tunnel_failure`."""
+    """Return the context of `Tunnel.detect_tunnel_failure`, or one that does nothing if there is no tunnel."""
     return tunnel.detect_tunnel_failure(host, port) if tunnel else nullcontext()

@@ -20,13 +20,16 @@ SETTINGS = (
     *("sslcertificatefile", "sslcertificatekeyfile", "sslcertificatechainfile", "sslcacertificatefile"),
 )
 LINE_PATTERN = rf"^\s*(</?(virtualhost|if|macro)|include|{'|'.join(SETTINGS)})"
-"""For grep. Other lines may have secrets, and stay on the host."""
+"""The lines that grep selects. Other lines may have secrets, and stay on the host."""
 Host = dict[str, list[str]]
 """The values of each setting of a virtual host."""
 
 
 class ApacheCertificates:
-    """For the texts of one configuration, the main file first. Creating one, and each method, raises Refused."""
+    """The certificates in one configuration of Apache, whose texts have the main file first.
+
+    Creating one, and each method, can raise Refused.
+    """
 
     def __init__(self, texts: Mapping[str, str], root: str) -> None:
         self._texts = texts
@@ -52,7 +55,10 @@ class ApacheCertificates:
         return await reader.list_permissions(paths, [key for host in hosts for _, key in self._list_pairs(host)])
 
     async def _read_chain(self, reader: CertificateReader, host: Host, path: str) -> tuple[bytes, ...]:
-        """A chain file replaces the rest of the certificate file. Without any chain, Apache uses the CAs of clients."""
+        """Return the certificate at `path` with the chain that Apache sends.
+
+        A chain file replaces the rest of the certificate file. Without any chain, Apache uses the CAs of clients.
+        """
         chain = await reader.read_chain(path)
         if not chain:
             raise api.Refused(f"no certificate was found in {api.clean(path)}")
@@ -106,7 +112,7 @@ def _has_tls(host: Host) -> bool:
 
 
 def _has_name(host: Host, name: str) -> bool:
-    """A client that connects to an IP address sends no name."""
+    """Whether a virtual host has this name or alias. A client that connects to an IP address sends no name."""
     own = [api.split(value.rpartition("://")[2])[0] for value in host.get("servername", [])[-1:]]
     patterns = (*own, *host.get("serveralias", ()))
     return not api.is_ip(name) and any(fnmatch(name.lower(), pattern.lower()) for pattern in patterns)

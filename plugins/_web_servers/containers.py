@@ -33,7 +33,10 @@ class WebContainerService(ContainerService):
         return [_use_host_paths(_use_published_ports(each, container), self._describe(container)) for each in offered]
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """There is no rule for `nginx -T`: it may print secrets, and most sites do not need it."""
+        """Return the rules for the container and for reading its certificates.
+
+        There is no rule for `nginx -T`: it may print secrets, and most sites do not need it.
+        """
         rules = await super().permissions(use)
         if use is not api.Use.READ_ONLY and self.uses_sudo and self._is_app_server:
             with suppress(api.Refused):
@@ -44,7 +47,10 @@ class WebContainerService(ContainerService):
         return rules
 
     async def _find_certificates(self, container: Mapping[str, Any]) -> NginxCertificates | None:
-        """None for another program. Raises Refused."""
+        """Return the certificates in nginx's configuration, or None if the container runs another program.
+
+        Raises Refused.
+        """
         with reject_malformed(f"unexpected output of {self.engine_command} inspect"):
             test = prepare_test(self.engine_command, self._name, container)
         if test is None or test.program_name != NGINX.name:
@@ -61,7 +67,7 @@ class WebContainerService(ContainerService):
 
 
 def _use_host_paths(offered: api.OfferedCertificate, service: Service) -> api.OfferedCertificate:
-    """The operator replaces the files on the host."""
+    """Return the certificate with the host's paths, because the operator replaces the files there."""
     return replace(offered, path=service.to_host_path(offered.path), key_path=service.to_host_path(offered.key_path))
 
 

@@ -9,11 +9,14 @@ from plugins._shared.web_servers.nginx_statements import ParseError
 from plugins.nginx.certificates import list_certificate_permissions, read_offered_certificates
 
 LINE_PATTERN = "^"
-"""For grep. A directive can have several lines, so all are needed."""
+"""The lines that grep selects: all, because a directive can have several lines."""
 
 
 class NginxCertificates:
-    """For the texts of one configuration, the main file first. Each method raises Refused."""
+    """The certificates in one configuration of nginx, whose texts have the main file first.
+
+    Each method raises Refused.
+    """
 
     def __init__(self, texts: Mapping[str, str]) -> None:
         self._texts = texts

@@ -101,7 +101,10 @@ class FlagFile:
         await api.run_together(self._tasks.close(), self._clients.close())
 
     async def _read_flag(self, server: FlaggedServer) -> FlagState:
-        """A host that has failed is tried in the background, so that its timeouts do not make all flags old."""
+        """Return the state of a server's flag.
+
+        A host that has failed is tried in the background, so that its timeouts do not make all flags old.
+        """
         name = server.node.name
         state = server.flag.state
         if state.is_known or not state.problem:
@@ -128,7 +131,10 @@ class FlagFile:
 
 
 def _make_servers(settings: FlagSettings, context: api.Context, client: HealthCheckClient) -> dict[str, FlaggedServer]:
-    """Raises ValueError if a server has no shell, or no flag of its own."""
+    """Return the application servers that are no spares, by name.
+
+    Raises ValueError if a server has no shell, or no flag of its own.
+    """
     servers = {}
     owner_by_flag: dict[tuple[str, str], str] = {}
     for node in (node for node in context.lines if "app" in node.roles and not node.spare):

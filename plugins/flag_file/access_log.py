@@ -22,7 +22,7 @@ COUNT_SCRIPT = load_script(__file__, "count_requests.sh")
 
 
 class LogCounter:
-    """One count. `send_mark` sends a request with the given user agent."""
+    """Counts the requests that one server logs from now on. `send_mark` sends a request with the given user agent."""
 
     def __init__(self, log: AccessLog, send_mark: Callable[[str], Awaitable[object]]) -> None:
         self.earlier_check_count = 0

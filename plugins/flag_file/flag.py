@@ -17,7 +17,7 @@ from plugins._shared.host.sudo import SudoCommand
 
 READ_SCRIPT = load_script(__file__, "read_flag.sh")
 SUDO_CHECK_INTERVAL_S = 30.0
-"""Each question to sudo adds a line to the log of the host."""
+"""How often sudo is asked whether it allows the commands. Each question adds a line to the log of the host."""
 
 
 class FlagFiles(Fact[tuple[api.Admin, bool]]):
@@ -37,14 +37,14 @@ class FlagState(api.Immutable, kw_only=True):
     """The result of one read."""
 
     admin: api.Admin = api.Admin.READY
-    """The last one that was read, unless `is_known`."""
+    """The state of the server. Unless `is_known`, it is the last one that was read."""
     is_known: bool = False
     problem: str = ""
     """Why it cannot be read, or else why it cannot be changed."""
 
 
 class Flag:
-    """On one host."""
+    """Reads, sets and removes the flag on one host."""
 
     def __init__(self, commands: CommandRunner, path: str) -> None:
         self.path = path
@@ -63,7 +63,10 @@ class Flag:
         return self.state
 
     async def set_state(self, admin: api.Admin) -> None:
-        """Raises Refused or Unclear. What the load balancer sees is changed by a single command."""
+        """Set or remove the files for this state.
+
+        What the load balancer sees is changed by a single command. Raises Refused or Unclear.
+        """
         first, second = self._list_commands(admin)
         await self._commands.change(first)
         if admin is api.Admin.READY:

@@ -17,7 +17,7 @@ from .status_page import read_requests_in_flight
 
 
 class FlaggedServer:
-    """Creating one raises ValueError if its name does not fit into a path."""
+    """One server with its flag and its log. Creating one raises ValueError if its name does not fit into a path."""
 
     def __init__(
         self,

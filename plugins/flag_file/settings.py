@@ -5,13 +5,13 @@ from plugins._shared.host.node_paths import PLAIN_CHARACTERS, PLAIN_PATH_PATTERN
 from plugins.http import CheckSettings
 
 DEFAULT_FLAG = "/etc/watchkeeper-drain"
-"""In /etc, because it survives a reboot there, and SELinux lets a web server see it."""
+"""The default flag is in /etc, because it survives a reboot there, and SELinux lets a web server see it."""
 DEFAULT_STATUS_PATH = "/watchkeeper-status"
 MAX_WAIT_S = 3600.0
 
 
 class FlagSettings(CheckSettings, kw_only=True, forbid_unknown_fields=True):
-    """`path`, `port`, `scheme` and `host` describe the URL that the load balancer checks on each server."""
+    """The settings of flag_file. `path`, `port`, `scheme` and `host` describe the URL that the load balancer checks."""
 
     path: str = "/health"
     deadline_s: float = 5.0

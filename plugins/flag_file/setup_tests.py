@@ -15,7 +15,7 @@ GUIDE = "`watchkeeper help use-any-load-balancer`"
 VOLATILE_FOLDERS = ("/run/", "/var/run/", "/tmp/", "/dev/")
 LOG_FIX = "Set `access_log` to the log of its clients' requests, in the combined format and without a buffer"
 LOG_DELAY_S = 2.0
-"""A web server writes a line after it has answered."""
+"""How long to wait for the line of a test request. A web server writes it after it has answered."""
 
 
 async def verify_flag(server: FlaggedServer) -> api.Verification:
@@ -29,7 +29,10 @@ async def verify_flag(server: FlaggedServer) -> api.Verification:
 
 
 async def verify_lines(server: FlaggedServer) -> api.Verification:
-    """The same URL must fail for the test file, and not for the console's own health check."""
+    """Check that the web server obeys the flag.
+
+    The same URL must fail for the test file, and not for the console's own health check.
+    """
     test_path = f"{server.flag.path}{TEST_SUFFIX}"
     own, test = await api.run_together(*map(server.request_checked_url, (USER_AGENT, TEST_AGENT)))
     if problem := own.problem or test.problem:

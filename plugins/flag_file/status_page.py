@@ -21,16 +21,19 @@ APACHE_WORKERS_PATTERN = re.compile(r"^Scoreboard: (\S+)", re.MULTILINE)
 APACHE_WRITING_PATTERN = re.compile(r"^ConnsAsyncWriting: (\d{1,9})", re.MULTILINE)
 APACHE_IDLE_PATTERN = re.compile(r"^ConnsAsync(?:KeepAlive|WaitIO): (\d{1,9})", re.MULTILINE)
 APACHE_BUSY_STATES = "WLD"
-"""Sending a reply, logging, looking up a name."""
+"""The states of a worker with a request: sending a reply, logging, looking up a name."""
 APACHE_READING_STATE = "R"
-"""That of an HTTP/2 connection with requests, and of an HTTP/1 connection that has not sent one yet."""
+"""The state of an HTTP/2 connection with requests, and of an HTTP/1 connection that has not sent one yet."""
 APACHE_KEEP_ALIVE_STATE = "K"
 
 
 async def read_requests_in_flight(
     commands: CommandRunner, settings: FlagSettings, address: str, port: int | None
 ) -> RequestsInFlight:
-    """Asked on the host itself, so the page need not be open to anybody else. Never raises."""
+    """Return the requests in flight by the server's status page, or why they are unknown.
+
+    The page is asked on the host itself, so it need not be open to anybody else.
+    """
     if not settings.status_path:
         return RequestsInFlight(problem="`status_path` is empty")
     hosts = (join_address(host, port or (443 if settings.scheme == "https" else 80)) for host in ("127.0.0.1", address))

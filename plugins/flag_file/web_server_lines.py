@@ -14,12 +14,15 @@ from .settings import FlagSettings
 
 TEST_AGENT = f"{USER_AGENT}-test"
 CHECK_AGENT = f"{USER_AGENT}-check"
-"""The console in the role of the load balancer."""
+"""The user agent with which the console acts as the load balancer."""
 TEST_SUFFIX = ".test"
 
 
 def format_nginx_lines(settings: FlagSettings) -> str:
-    """For the `server` block. With `open_file_cache`, nginx would see a change of the flag only after a minute."""
+    """Return the lines for nginx's `server` block.
+
+    They turn off `open_file_cache`, with which nginx would see a change of the flag only after a minute.
+    """
     return f"""\
 open_file_cache off;
 set $watchkeeper_flag {settings.flag};
@@ -32,7 +35,7 @@ location = {settings.status_path} {{ stub_status; allow 127.0.0.1; deny all; }}
 
 
 def format_apache_lines(settings: FlagSettings) -> str:
-    """For the `<VirtualHost>`, before its other rewrite rules."""
+    """Return the lines for Apache's `<VirtualHost>`, which go before its other rewrite rules."""
     return f"""\
 SetEnvIf User-Agent ^{TEST_AGENT} WATCHKEEPER_SUFFIX={TEST_SUFFIX}
 RewriteEngine On

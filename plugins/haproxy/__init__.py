@@ -44,9 +44,12 @@ lazy from .new_host import compare_hosts
 
 CONFIG_POLL_INTERVAL_S = 30.0
 CONFIG_RETRY_INTERVAL_S = 5.0
-"""After a read that was not answered in time; plans wait for the next one."""
+"""The pause after a read of haproxy.cfg that was not answered in time. Plans wait for the next read."""
 SHOW_STATE_COMMAND = "show info; show servers state; show stat -1 7 -1"
-"""One connection for the whole state; of the statistics, frontends (1), backends (2) and servers (4)."""
+"""Reads the whole state over one connection.
+
+Of the statistics, it asks for frontends (1), backends (2) and servers (4).
+"""
 PERSIST_NOTE = (
     "Weights, added and removed servers last only if this user may write haproxy.cfg. Otherwise set `sudo = true` in "
     "[[balancers]], and repeat this command: it then prints the sudo rules."
@@ -107,7 +110,7 @@ class HAProxy(ServerCommands):
             self._host_shell = context.shells.on(context.hosts[context.name])
 
     async def look_at_configuration(self) -> api.BalancerView:
-        """Read everything at once, and before that whether haproxy.cfg can be written.
+        """Return the view, after reading haproxy.cfg again and checking whether it can be written.
 
         That takes a login and several programs, so only a host that is silent gets the deadline of one answer.
         """
@@ -191,7 +194,7 @@ class HAProxy(ServerCommands):
         return [name for name in self._settings.backends or names if name in names]
 
     def _describe_stopped_backend(self, name: str) -> api.Backend:
-        """With the lines and the saved states that the next start loads."""
+        """Return a backend of a stopped HAProxy, with the lines and the saved states that the next start loads."""
         backend = self._add_files(self._pools.get(name, api.Backend(name=name)), {})
         saved = self._state_files.list_closed_servers(name)
         written = (replace(line, is_saved_out_of_service=line.server in saved) for line in backend.written)
@@ -240,7 +243,10 @@ class HAProxy(ServerCommands):
         return await compare_hosts(self._name, new, self._settings, paths, self._units)
 
     async def read_program_name(self) -> str:
-        """A `checker` that the site has chosen is run in addition to the test of the service."""
+        """Return `haproxy`, or no name if the site has chosen a `checker`.
+
+        Such a checker is run in addition to the test of the service.
+        """
         return "haproxy" if self._settings.checker == DEFAULT_CHECKER else ""
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
@@ -291,14 +297,17 @@ class HAProxy(ServerCommands):
         return self._next_start.known_files.paths
 
     async def _list_edited_files(self) -> Sequence[str]:
-        """Raises Refused if HAProxy would not see an edit of them."""
+        """Return the files and folders that HAProxy loads. Raises Refused if it would not see an edit of them."""
         loaded = await self._next_start.find_files(CHECK_TIMEOUT_S)
         if loaded.obstacle:
             raise api.Refused(loaded.obstacle)
         return loaded.paths
 
     def _make_certificate_reader(self) -> CertificateReader:
-        """A unit is reloaded with sudo, also where the socket and haproxy.cfg need none. Raises Refused."""
+        """Return the reader for the certificates on HAProxy's host. Raises Refused without a shell.
+
+        It uses sudo if HAProxy has a unit, which is reloaded with sudo even where the socket and haproxy.cfg need none.
+        """
         if self._host_shell is None:
             raise api.Refused(NO_SHELL_REASON)
         return CertificateReader(self._host_shell, self._name, sudo=self._settings.sudo or bool(self._units))
@@ -309,7 +318,7 @@ class HAProxy(ServerCommands):
         return None
 
     async def _read_info(self) -> ProcessInfo:
-        """Raises Refused."""
+        """Return the answer to `show info`, and record the process for the next start. Raises Refused."""
         try:
             process = answers.parse_info(await self._runtime.send("show info"))
         except (CommandNotSentError, NoAnswerError, ParseError) as problem:
@@ -370,7 +379,10 @@ class HAProxy(ServerCommands):
         self._config_due_s = time.monotonic() + (CONFIG_RETRY_INTERVAL_S if is_late else CONFIG_POLL_INTERVAL_S)
 
     async def _read_loaded_files(self, deadline_s: float) -> list[SourceFile]:
-        """The files of `config` are read at once: they are nearly always all. Raises Refused."""
+        """Return the files that HAProxy loads. Raises Refused.
+
+        The known files are read while the process is asked for its own, because they are nearly always the same.
+        """
         expected = self._next_start.known_files.paths
 
         async def find_paths() -> tuple[str, ...]:

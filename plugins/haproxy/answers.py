@@ -9,7 +9,7 @@ from console.api import Immutable, parse_digits
 StatsRow = Mapping[str, str]
 """One line of `show stat`, by column."""
 ServerStates = Mapping[tuple[str, str], "ServerState"]
-"""By backend and server."""
+"""The state of each server, by backend and server name."""
 
 FRONTEND_TYPE = "0"
 BACKEND_TYPE = "1"
@@ -51,7 +51,7 @@ class ServerState(Immutable):
     port: int = 0
     """The port; 0: the client's destination port."""
     was_checked: bool = False
-    """It has the result of a health check, which a slot keeps when it loses its address."""
+    """Whether it has the result of a health check, which a slot keeps when it loses its address."""
 
 
 def require_complete_response(answer: str) -> str:

@@ -31,7 +31,7 @@ def select_managed_entries(
 
 
 class _Routing:
-    """The indexes for one read; there may be thousands of entries."""
+    """Finds the bypasses and side effects of each entry in one read. It has indexes, as there may be thousands."""
 
     def __init__(
         self,
@@ -45,11 +45,11 @@ class _Routing:
         self._rows = {(row["pxname"], row["svname"]): row for row in rows if row["type"] == SERVER_TYPE}
         self._algorithms = {row["pxname"]: row.get("algo", "") for row in rows if row["type"] == BACKEND_TYPE}
         self._listeners = {row["pxname"] for row in rows if row["type"] == FRONTEND_TYPE}
-        """A `listen` section is its own frontend."""
+        """The names of the frontends. A `listen` section is its own frontend."""
         self._unmanaged: defaultdict[str, list[PoolMember]] = defaultdict(list)
-        """By address."""
+        """The entries of the backends that are not managed, by address."""
         self._trackers: defaultdict[str, list[PoolMember]] = defaultdict(list)
-        """By the `backend/server` that they track."""
+        """The entries that have `track`, by the `backend/server` that they track."""
         for entry in entries:
             if entry.address and entry.backend not in managed:
                 self._unmanaged[entry.address].append(entry)
@@ -67,7 +67,10 @@ class _Routing:
         return replace(entry, bypasses=bypasses, side_effects=effects) if bypasses or effects else entry
 
     def _list_other_backends(self, entry: PoolMember) -> Iterator[Bypass]:
-        """One that no frontend uses only runs health checks. One that tracks a managed server follows its state."""
+        """Yield the unmanaged backends that can send requests to the same address.
+
+        One that no frontend uses only runs health checks. One that tracks a managed server follows its state.
+        """
         for other in self._unmanaged.get(entry.address, ()):
             row = self._rows[other.backend, other.server]
             facts = self._config.get(other.backend)

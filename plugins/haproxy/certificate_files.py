@@ -24,16 +24,16 @@ class NamedCertificate(Immutable):
     line: Line
     """The line of the configuration that uses it, such as `bind` or `server`."""
     named_extras: Mapping[str, str] = {}
-    """By suffix, the extra files that are given by name, as in a `crt-store`."""
+    """The extra files that are given by name, as in a `crt-store`, by their suffix."""
     drops_extension: bool = False
-    """`ssl-load-extra-del-ext`: the key of site.crt is site.key, and not site.crt.key."""
+    """Whether `ssl-load-extra-del-ext` is set: the key of site.crt is then site.key, and not site.crt.key."""
     name_filters: tuple[str, ...] = ()
     """The SNI filters of its line in a `crt-list`."""
     is_default: bool = False
-    """It is named by `default-crt`, or has the filter `*`."""
+    """Whether it is named by `default-crt`, or has the filter `*`."""
 
     def select_files(self, existing_files: Collection[str]) -> list[str]:
-        """Those that HAProxy loads as certificates, in its order."""
+        """Return the existing files that HAProxy loads as certificates for this path, in its order."""
         if self.path in existing_files:
             return [self.path]
         in_folder = sorted(file for file in existing_files if posixpath.dirname(file) == self.path.rstrip("/"))
@@ -48,12 +48,12 @@ class NamedCertificate(Immutable):
 
 
 def list_crt_lists(lines: Sequence[Line]) -> list[str]:
-    """`crt-base` does not apply to the path of a list, only to its entries."""
+    """Return the paths of all `crt-list` files. `crt-base` does not apply to these, only to their entries."""
     return list(dict.fromkeys(word for line in lines for key, word in pairwise(line.words) if key == "crt-list"))
 
 
 def list_certificates(lines: Sequence[Line], text_by_crt_list: Mapping[str, str]) -> list[NamedCertificate]:
-    """In the order of the configuration, without the entries of lists whose text is not given."""
+    """Return the certificates in the order of the configuration, without those of lists whose text is not given."""
     drops_extension = any(line.words[0] == "ssl-load-extra-del-ext" for line in lines)
     global_bases: dict[str, str] = {}
     bases = global_bases
@@ -90,7 +90,7 @@ def _list_uses(line: Line, text_by_crt_list: Mapping[str, str]) -> Iterator[tupl
 
 
 def _parse_crt_list(text: str) -> Iterator[tuple[str, list[str], list[str]]]:
-    """An entry is `site.pem [alpn h2] example.com`."""
+    """Yield the name, options and SNI filters of each entry, such as `site.pem [alpn h2] example.com`."""
     for entry in text.splitlines():
         start, _, rest = entry.partition("#")[0].partition("[")
         options, _, end = rest.partition("]")

@@ -58,7 +58,7 @@ class _File(api.Immutable):
 async def read_offered_certificates(
     reader: CertificateReader, config: str, pid: int | None, names: Sequence[str]
 ) -> list[api.OfferedCertificate]:
-    """Raises Refused."""
+    """Return the certificates that each `bind` line with TLS would offer for these host names. Raises Refused."""
     lines = await _read_lines(reader, config, pid)
     offered = []
     for bind, certificates in await _list_binds(reader, lines):
@@ -103,7 +103,10 @@ async def list_certificate_permissions(reader: CertificateReader, config: str, p
 
 
 async def _guess_files(reader: CertificateReader, named: NamedCertificate) -> list[str]:
-    """A path that cannot be read yet is taken for a file, and a missing one for a bundle."""
+    """Return the likely files of a certificate.
+
+    A path that cannot be read yet is taken for a file, and a missing one for a bundle.
+    """
     try:
         return named.select_files(await reader.list_files(named.path) or _list_bundle(named))
     except api.Refused:
@@ -115,7 +118,10 @@ def _list_bundle(named: NamedCertificate) -> list[str]:
 
 
 async def _read_lines(reader: CertificateReader, config: str, pid: int | None) -> list[Line]:
-    """Of the files of the running process. If that is not seen, of `config` and the folder conf.d beside it."""
+    """Return the lines of the files that the running process has loaded.
+
+    If it is not seen, they are those of `config` and of the folder conf.d beside it.
+    """
     paths = [config, join(dirname(config), "conf.d")] if config else []
     with suppress(ProcessListError):
         for process in await reader.commands.read_fact(Processes(PROCESS_PATTERN)):
@@ -162,7 +168,10 @@ async def _is_folder(reader: CertificateReader, path: str) -> bool:
 
 
 def _select_files(files: Sequence[_File], name: str, *, is_strict: bool) -> list[_File]:
-    """The preferred one first. A client that connects to an IP address sends no name."""
+    """Return the certificates that HAProxy offers for a name, the preferred one first.
+
+    A client that connects to an IP address sends no name.
+    """
     named = [] if api.is_ip(name) else files
     exact = [file for file in named if name in file.names]
     wildcard = [file for file in named if f"*.{name.partition('.')[2]}" in file.names and f"!{name}" not in file.names]
@@ -174,7 +183,10 @@ def _select_files(files: Sequence[_File], name: str, *, is_strict: bool) -> list
 
 
 async def _read_key(reader: CertificateReader, file: _File) -> PublicKey:
-    """If neither file shows a key, the problem that has a fix is reported."""
+    """Return the public key from the certificate's file, or else from its `.key` file.
+
+    If neither shows a key, the problem that has a fix is reported.
+    """
     own = await reader.read_public_key(file.path)
     if own.der:
         return own
@@ -183,7 +195,7 @@ async def _read_key(reader: CertificateReader, file: _File) -> PublicKey:
 
 
 async def _complete_chain(reader: CertificateReader, lines: Sequence[Line], file: _File) -> tuple[bytes, ...]:
-    """A file with a single certificate gets the chain of its issuer from `issuers-chain-path`."""
+    """Return the chain of a file. One with a single certificate gets that of its issuer from `issuers-chain-path`."""
     folders = [line.words[-1] for line in lines if line.words[0] == "issuers-chain-path" and len(file.chain) == 1]
     for folder in folders:
         for path in await reader.list_files(folder):

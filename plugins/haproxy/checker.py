@@ -22,7 +22,7 @@ CHECK_TIMEOUT_S = 20.0
 PATH_PLACEHOLDER = "{config}"
 DEFAULT_CHECKER = ("/usr/sbin/haproxy", "-c", "-f", PATH_PLACEHOLDER)
 ENVIRONMENT_SCRIPT = 'eval "$(cat)" && exec "$@"'
-"""The values may be secret, so they come through the input, which neither `ps` nor the log of sudo shows."""
+"""Runs a command with the variables from its input. They may be secret, and neither `ps` nor sudo's log shows that."""
 PLACE_PATTERN = re.compile(r"\[(/[^\]]+):(\d+)\]")
 SUMMARY_PATTERN = re.compile(r"Error\(s\) found in configuration|Fatal errors found")
 
@@ -45,7 +45,10 @@ class Configuration(Immutable, kw_only=True):
 
 
 class Checker:
-    """The command `checker` on one host. One that the site has chosen gets only the paths of `config`."""
+    """Runs the test command `checker` on one host.
+
+    A command that the site has chosen gets only the paths of `config`.
+    """
 
     def __init__(self, commands: CommandRunner, settings: Settings) -> None:
         self._commands = commands.with_deadline(CHECK_TIMEOUT_S)
@@ -110,7 +113,7 @@ class Checker:
         return await self._commands.run(wrapped, privileged=True, stdin="\n".join(exports)), is_complete
 
     async def _explain(self, argv: Sequence[str], result: Completed) -> str:
-        """Only an error that the service would get too is a fault of the files."""
+        """Return why a test has failed. Only an error that the service would get too counts as a fault of the files."""
         commands = self._commands
         problem = f"{commands.host}: `{self._settings.checker[0]} -c` failed: {extract_error(result)}"
         if not find_error(result, HAPROXY_ERROR_PATTERN):

@@ -98,7 +98,10 @@ def _find_proxy_protocol(options: Mapping[str, str]) -> ProxyProtocol:
 
 
 def _apply_server_options(check: ParsedHealthCheck, options: Mapping[str, str]) -> None:
-    """Without `http-check connect`: as for requests, but a separate port or address has options of its own."""
+    """Apply TLS, the PROXY protocol and other options of a server line, which count without `http-check connect`.
+
+    The check connects as requests do, but one with a separate port or address has options of its own.
+    """
     separate = "port" in options or "addr" in options
     proxied = _find_proxy_protocol(options)
     check.proxy_version = proxied or "v1"
@@ -151,7 +154,7 @@ def _parse_httpchk(words: Sequence[str]) -> tuple[str, str, str]:
 
 
 def _apply_send(check: ParsedHealthCheck, words: Sequence[str]) -> None:
-    """`http-check send`; what it leaves out stays as in `option httpchk`."""
+    """Apply an `http-check send` rule. What it leaves out stays as in `option httpchk`."""
     rest = iter(words)
     options: dict[str, str] = {}
     host = ""
@@ -230,7 +233,10 @@ def to_status_ranges(codes: Iterable[int]) -> Iterator[int | str]:
 
 
 def split_address(text: str) -> tuple[str, int | None]:
-    """HAProxy reads the text after the last colon as the port, even for an IPv6 address without brackets."""
+    """Return the host and the port of an address.
+
+    HAProxy reads the text after the last colon as the port, even for an IPv6 address without brackets.
+    """
     address = text.partition("@")[2] or text
     host, colon, port = address.rpartition(":")
     if not colon or address.endswith("]"):

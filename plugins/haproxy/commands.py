@@ -109,9 +109,10 @@ class ServerCommands(ABC):
         return f"experimental-mode on; {command}" if needs_experimental_mode(self._version) else command
 
     async def _save_and_change(self, backend: str, server: str, admin: Admin, command: str) -> None:
-        """The file comes first, so that a reload in between already has the new state.
+        """Save a server's state in the state file, and then send the command.
 
-        The command is sent even if the file cannot be written: a full disk must not prevent a drain, nor its end.
+        The file comes first, so that a reload in between already has the new state. The command is sent even if the
+        file cannot be written: a full disk must not prevent a drain, nor its end.
         """
         files = self._state_files
         problem = await self._save(backend, server, admin)
@@ -128,7 +129,10 @@ class ServerCommands(ABC):
             raise Unclear(f"the next reload of {self._name} may revert this change: {problem}")
 
     async def _save(self, backend: str, server: str, admin: Admin) -> str:
-        """Return why the state file could not be written. It is made from a new read, as it gets all running states."""
+        """Save a server's state, and return why that has failed, or an empty text.
+
+        Everything is read again first, because the file gets all running states.
+        """
         files = self._state_files
         if not (files.find_own_path(backend) or files.config_problem):
             return ""

@@ -24,7 +24,7 @@ from .state_setup import describe_template_lines
 from .tokenizer import ProcessFacts
 
 RECHECK_INTERVAL_S = 600.0
-"""An unchanged configuration is checked again after this time: a certificate that it names may be missing by then."""
+"""The time after which an unchanged configuration is checked again: a certificate in it may be missing by then."""
 NO_CONFIG_REASON = Reason(
     "its configuration is not known",
     fix="set `config` to the path of haproxy.cfg, and `socket` to a unix:// or ssh:// address",
@@ -64,7 +64,7 @@ class ConfigurationFile:
         self._accepted: tuple[Configuration | None, float] = (None, 0.0)
         """What could be written when this was last checked, and when that was."""
         self.outdated = False
-        """A file may have been written since the last read."""
+        """Whether a file may have been written since the last read."""
 
     async def read(self, deadline_s: float, *, waits_for_check: bool = False) -> None:
         """Read the lines again, and whether their files can be written.
@@ -93,7 +93,7 @@ class ConfigurationFile:
             self._refusal = f"the check whether haproxy.cfg is writable did not finish within {deadline_s:g} s"
 
     async def check(self) -> None:
-        """Raises Refused unless the files are accessible, and HAProxy accepts them."""
+        """Raise Refused unless the files are accessible, and HAProxy accepts them."""
         checker = self._make_checker("test")
         await self.read(CHECK_TIMEOUT_S)  # they have probably been edited
         if reason := await checker.find_error(self._configuration):
@@ -177,7 +177,7 @@ class ConfigurationFile:
         return tuple(loaded) or list_config_paths(self._settings)
 
     async def _read_configuration(self) -> Configuration:
-        """Raises Refused."""
+        """Return the files that HAProxy loads, with its version and the variables that they use. Raises Refused."""
         paths = await self._list_paths()
         files = await read_files(self._require_commands("read"), paths, lambda path: self._open(path).read())
         process = ProcessFacts()
@@ -186,7 +186,7 @@ class ConfigurationFile:
         return Configuration(paths=paths, files=tuple(files), process=process)
 
     async def _read_as_far_as_allowed(self, commands: CommandRunner) -> Configuration:
-        """Before the sudo rules are installed, only the names of the files may be known."""
+        """Return the configuration, or only the names of its files if the sudo rules for reading are still missing."""
         with suppress(Refused):
             return await self._read_configuration()
         paths = list_config_paths(self._settings)
@@ -197,7 +197,7 @@ class ConfigurationFile:
         return Configuration(paths=paths, files=tuple(SourceFile(name, "") for name in names))
 
     async def _write_files(self, checker: Checker, before: Configuration, after: Configuration) -> None:
-        """If one file is refused, those before it get their old text again."""
+        """Write each file that has changed. If one is refused, those before it get their old text again."""
         written: list[TextFile] = []
         try:
             for old, new in zip(before.files, after.files, strict=True):
@@ -216,7 +216,10 @@ class ConfigurationFile:
     async def _replace_file(
         self, checker: Checker, configuration: Configuration, old: SourceFile, new: SourceFile
     ) -> bool:
-        """Return whether the new text was tested. A checker in a container, for example, cannot see a copy."""
+        """Replace one file, and return whether the new text was tested first.
+
+        A checker in a container, for example, cannot see the copy with that text.
+        """
         is_tested = checker.can_test_copy(configuration, old.path)
 
         async def validate(copies: Copies) -> str:

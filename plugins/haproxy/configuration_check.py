@@ -22,7 +22,10 @@ CHECKER_FIX = "set `checker` to a command that tests its configuration"
 
 
 async def verify_configuration(shell: Shell, settings: Settings, pid: int | None) -> Verification:
-    """`pid` is that of the running process, which shows the files in use. Raises Refused."""
+    """Let HAProxy test its files.
+
+    `pid` is that of the running process, which shows the files in use. Raises Refused.
+    """
     commands = CommandRunner(shell, TIMEOUT_S, sudo=settings.sudo)
     is_default = settings.checker == DEFAULT_CHECKER
     loaded = await list_process_files(shell, pid) if is_default and pid else []

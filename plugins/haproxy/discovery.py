@@ -88,7 +88,7 @@ class ConfigReader:
 
 
 def _list_owner_notes(sources: Sequence[SourceFile], lines: Sequence[Line]) -> Iterator[str]:
-    """The files that are never edited, for backends that have no state file either."""
+    """Yield a note if a tool manages the file of a backend that has no state file either: it is never edited."""
     text_by_path = {source.path: source.text for source in sources}
     sections = (
         backend.lines for backend in parse_backends(lines).values() if backend.addresses and not backend.state_file
@@ -101,7 +101,7 @@ def _list_owner_notes(sources: Sequence[SourceFile], lines: Sequence[Line]) -> I
 
 
 def _validate_lines(lines: Iterable[Line]) -> Iterator[Line]:
-    """Raises ValueError for a line that HAProxy refuses and that would be misread."""
+    """Yield the lines, and raise ValueError at one that HAProxy refuses and that would be misread."""
     for line in lines:
         if line.has_open_quote:
             raise ValueError(f"{line.path}: line {line.number}: the quote is not closed")
@@ -174,7 +174,10 @@ def _list_host_headers(lines: Iterable[Line]) -> Iterator[tuple[str, str]]:
 
 
 def _list_tcp_backends(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> Iterator[str]:
-    """An HTTP check of another port is no sign of HTTP: that is how Patroni and Galera are checked."""
+    """Yield the backends that show no sign of HTTP.
+
+    An HTTP check of another port is no sign of HTTP: that is how Patroni and Galera are checked.
+    """
     with_http_check = {
         backend
         for key, backend in draft.health_check_backend_by_server.items()
@@ -195,7 +198,7 @@ def _list_ca_files(lines: Iterable[Line], draft: DiscoveredBalancerConfig) -> It
 
 
 def _make_config_setting(socket: str, paths: Sequence[str]) -> dict[str, str | tuple[str, ...]]:
-    """The setting with which changes last, which needs a Unix socket."""
+    """Return the setting `config`, with which changes last; no setting for a TCP socket, as it needs a Unix socket."""
     if socket.startswith("tcp:"):
         return {}
     absolute = tuple(str(Path(path).absolute()) for path in paths)
@@ -322,7 +325,10 @@ def _read_frontends(
 
 
 def _list_reachable_backends(header: Sequence[str], draft: DiscoveredBalancerConfig) -> list[str]:
-    """Those with servers. A section without one only redirects, answers by itself, or shows statistics."""
+    """Return the backends with servers that a section can reach.
+
+    A section without one only redirects, answers by itself, or shows statistics.
+    """
     own = header[1:2] if header[0] == "listen" else ()
     configs = draft.backend_configs
     return [name for name in draft.backends if name in own or not configs[name].frontends.isdisjoint(header[1:2])]

@@ -14,7 +14,7 @@ from plugins._shared.host.services import CRON_PATTERN
 TESTABLE_IMAGE_PATTERN = re.compile("nginx|openresty|php|apache|httpd|haproxy|mongo")
 OFFICIAL_ENTRY_POINT = "docker-entrypoint.sh"
 PROGRAM_BY_IMAGE = {"mongo": "mongod", "haproxy": "haproxy"}
-"""The entry point of these official images adds the program to a command that has only options, and no variables."""
+"""The program that each official image's entry point adds to a command with only options. It sets no variables."""
 PROGRAM_BY_SCRIPT = {"apache2-foreground": "apache2ctl", "httpd-foreground": "httpd"}
 """The program that each script of an official image runs. Like the first script, apache2ctl reads `envvars`."""
 PLAIN_ENTRY_WORDS = {"docker-php-entrypoint", "tini", "dumb-init", "docker-init", "podman-init", "catatonit", "--"}

@@ -234,7 +234,7 @@ class SudoProgram(Fact[SudoEnvironment | None]):
 
 
 class SudoVersion(SudoProgram):
-    """For callers that need only the user and the version of sudo."""
+    """The same fact, kept longer, for callers that need only the user and the version of sudo."""
 
     max_age_s = LASTING_MAX_AGE_S
 
@@ -246,19 +246,22 @@ class SudoCommand(Immutable):
     arguments_regex: str = ""
     """A regular expression for its arguments, if they vary; `argv` is then an example."""
     takes_more_arguments: bool = False
-    """Any text may follow `argv`."""
+    """Whether any text may follow `argv`."""
     run_as: str = "root"
     note: str = ""
     """What its rule allows that a reader would not expect."""
     checks_paths: bool = True
-    """Its rule is printed only if root alone can change the paths in its arguments; False if `note` covers that."""
+    """Whether its rule is printed only if root alone can change the paths in its arguments.
+
+    False if `note` covers that.
+    """
     is_unwanted: bool = False
-    """Its rule is never printed, and is reported if it is installed and unsafe."""
+    """Whether its rule is never printed, and is reported if it is installed and unsafe."""
     is_opt_in: bool = False
 
     @classmethod
     def with_number_wildcards(cls, argv: Sequence[str]) -> SudoCommand:
-        """This command, with any numbers in the place of its own."""
+        """Return a command whose rule allows any number in the place of each number in `argv`."""
         patterns = (NUMBER_PATTERN if re.fullmatch(NUMBER_PATTERN, arg) else escape_regex(arg) for arg in argv[1:])
         return cls(argv, " ".join(patterns))
 
@@ -294,7 +297,10 @@ async def list_sudo_permissions(
 
 
 async def _make_terminal_permission(reader: FactReader, place: Permission) -> Permission:
-    """The exception from `Defaults requiretty`; also if it is installed, because the output may replace that file."""
+    """Return the exception from `Defaults requiretty` if the host has that setting, or else `place` unchanged.
+
+    It is returned even if it is installed already, because the output may replace that file.
+    """
     listing = await read_rules(reader)
     if TERMINAL_ERROR not in listing.stderr and not re.search(r"\srequiretty\b", listing.stdout):
         return place
@@ -334,7 +340,10 @@ async def _make_permission(reader: FactReader, host: str, command: SudoCommand, 
 async def add_warning_if_installed(
     reader: FactReader, host: str, command: SudoCommand, permission: Permission, risk: str, fix: str
 ) -> Permission:
-    """Name the installed rule for an unsafe command; a user who may run everything gains nothing by it."""
+    """Return the permission, with a warning if a rule for this unsafe command is installed.
+
+    The rule `ALL` gets no warning: a user who may run everything gains nothing by that command.
+    """
     if (environment := await read_sudo_environment(reader, command)) is None:
         return permission
     text = " ".join((environment.program_path, *command.argv[1:]))
@@ -347,7 +356,7 @@ async def add_warning_if_installed(
 
 
 async def read_sudo_environment(reader: FactReader, command: SudoCommand) -> SudoEnvironment | None:
-    """None if sudo or the program is missing. Raises ReadError."""
+    """Return what the rule for a command depends on, or None if sudo or the program is missing. Raises ReadError."""
     program, *arguments = command.argv
     matches = map(PATH_ARGUMENT_PATTERN.fullmatch, arguments if command.checks_paths else ())
     paths = [match[1] for match in matches if match and command.run_as == "root"]
@@ -361,7 +370,7 @@ async def make_terminal_line(reader: FactReader) -> str:
 
 
 async def make_sudoers_line(reader: FactReader, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
-    """The line to add for a command; empty if the host does not answer. Raises ReadError."""
+    """Return the line for sudoers that allows a command; empty if sudo or the program is missing. Raises ReadError."""
     environment = await read_sudo_environment(reader, SudoCommand(argv, checks_paths=False))
     return environment.format_sudoers_line(argv[1:], pattern, run_as) if environment else ""
 

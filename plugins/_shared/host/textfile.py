@@ -30,7 +30,7 @@ REPLACE_PART_SCRIPT = load_script(__file__, "replace_part.sh")
 OVERWRITE_SCRIPT = load_functions(REPLACE_FILE_PATH) + 'sudo=$1; shift; replace_text "$@"'
 UNCHANGED_STATUS = 1
 ROOT_FOLDER = "/var/backups/watchkeeper"
-"""Only root can change its parents, so sudo rules may name the files in it."""
+"""The folder for the copies of an edit with sudo. Only root can change its parents, so rules may name its files."""
 MAKE_ROOT_FOLDER_ARGV = ("mkdir", "-p", "-m", "700", "--", ROOT_FOLDER)
 OWN_FOLDER_SCRIPT = """\
 folder=${TMPDIR:-/var/tmp}/watchkeeper-edits-$(id -u)
@@ -40,7 +40,10 @@ find "$folder" -mindepth 1 -mtime +30 -delete 2>/dev/null
 folder=$folder/$(stat -L -c %d-%i -- "$(dirname -- "$1")") && mkdir -p -- "$folder" || exit
 printf %s "$folder"
 """
-"""Each folder has its own copies, because machines that share /var/tmp can have different files at one path."""
+"""Creates and prints the folder for the copies of an edit without sudo.
+
+Each edited folder has its own copies, because machines that share /var/tmp can have different files at one path.
+"""
 ENCODE_SCRIPT = '{ cat -- "$2" 2>/dev/null || $1 cat -- "$2"; } | base64'
 ROOT_ACCESS_NOTE = (
     "The rules for {path} allow ANY command as root: they can replace that file, and root loads it. Without the "
@@ -71,11 +74,14 @@ class TextFile(api.Immutable):
     path: str
     sudo: bool = False
     has_secrets: bool = False
-    """Errors do not quote its lines."""
+    """Whether the file may have secrets, so that errors do not quote its lines."""
     masks_keys: bool = False
-    """Its private keys stay on the host: `read` returns them masked, and `replace` keeps them as they are."""
+    """Whether its private keys stay on the host: `read` returns them masked, and `replace` keeps them as they are."""
     keeps_bytes: bool = False
-    """Bytes that are not UTF-8 are read as surrogates, and written back as they were. Otherwise it is refused."""
+    """Whether bytes that are not UTF-8 are read as surrogates, and written back as they were.
+
+    Otherwise such a file is refused.
+    """
 
     @property
     def commands(self) -> CommandRunner:
@@ -198,7 +204,10 @@ class TextFile(api.Immutable):
         return ROOT_FOLDER
 
     async def _overwrite(self, target: str, copies: Copies) -> None:
-        """The script ends on the host even if the connection is lost. Raises Refused or Unclear."""
+        """Give the file the text of the new copy.
+
+        The script ends on the host even if the connection is lost. Raises Refused or Unclear.
+        """
         argv = ("sh", "-c", OVERWRITE_SCRIPT, "sh", self._sudo_prefix, copies.new, target, copies.spare)
         command = api.HostCommand(argv=argv, timeout_s=OVERWRITE_TIMEOUT_S, calls_sudo=self.sudo)
         unconfirmed = f"cannot confirm that {target} on {self.host} was written; its old text is in {copies.backup}"
@@ -213,7 +222,10 @@ class TextFile(api.Immutable):
         report_edit(self.host, self.commands.with_deadline(OVERWRITE_TIMEOUT_S).change)
 
     async def _write(self, new: str, before: str, after: str) -> None:
-        """If a key is masked, only the changed part is sent, and the host copies the rest. Raises Refused."""
+        """Write the text `after` into the copy `new`.
+
+        If a key is masked, only the changed part is sent, and the host copies the rest. Raises Refused.
+        """
         if KEY_MASK not in before:
             await self._change_copy(*_make_write_argv(new), stdin=after)
             return
@@ -245,11 +257,11 @@ class TextFile(api.Immutable):
         return (await self._read_output("readlink", "-f", "--", self.path)).rstrip("\n")
 
     async def _read_output(self, *argv: str) -> str:
-        """Raises Refused."""
+        """Return the output of a command that only reads. Raises Refused if it fails."""
         return self.commands.get_output(await self._run_read(argv))
 
     async def _run_read(self, argv: Sequence[str]) -> api.Completed:
-        """With sudo only if it fails without. Raises Refused."""
+        """Run a command that only reads, and repeat it with sudo if it fails without. Raises Refused."""
         commands = self.commands.with_masked_keys() if self.masks_keys and argv[0] == "cat" else self.commands
         result = await commands.run(argv)
         if not (result.status and self.sudo):
@@ -259,7 +271,10 @@ class TextFile(api.Immutable):
         return await commands.run(argv, privileged=True)
 
     async def _change_copy(self, *argv: str, stdin: str = "") -> str:
-        """Return the output. Raises Refused also without an answer, because the file itself stays as it is."""
+        """Run a command that changes only the copies, and return its output.
+
+        It raises Refused even without an answer, because the file itself stays as it is.
+        """
         try:
             return self.commands.get_output(await self.commands.send_change(argv, stdin=stdin))
         except api.Unclear as problem:
@@ -310,7 +325,7 @@ def _list_write_commands(target: str, copies: Copies) -> list[tuple[str, ...]]:
 
 
 def _name_copies(target: str, folder: str) -> Copies:
-    """A checksum of the path tells files of the same name apart."""
+    """Return the paths of a file's copies in this folder. A checksum of its path tells files of the same name apart."""
     start = f"{folder}/{PurePosixPath(target).name}.{zlib.crc32(target.encode()):08x}.watchkeeper-"
     return Copies(new=f"{start}new", spare=f"{start}spare", backup=f"{start}before")
 

@@ -49,7 +49,7 @@ class ApiClient:
         headers: Mapping[str, str] | None = None,
         tunnel: Tunnel | None = None,
     ) -> None:
-        """Raises ValueError for an invalid ca_file, or a URL with a query."""
+        """Prepare the client. Raises ValueError for an invalid ca_file, or a URL with a query."""
         if urlsplit(endpoint.url).query:
             raise ValueError("url: must not contain a query")
         self._base = endpoint.url.rstrip("/")

@@ -41,7 +41,7 @@ class Client:
         limit_bytes: int = MAX_BODY_BYTES,
         tunnel: Tunnel | None = None,
     ) -> None:
-        """Raises ValueError for an invalid ca_file."""
+        """Prepare the client. Raises ValueError for an invalid ca_file."""
         self._deadline_s = settings.deadline_s
         self._limit_bytes = limit_bytes
         # No compression: a small answer could expand to a very large one.

@@ -8,13 +8,13 @@ from plugins._shared.http.settings import Response
 lazy from console.api import mask_log_text
 
 ERROR_KEYS = ("errors", "message", "detail", "error", "reason")
-"""The most specific first: next to a `message`, an `error` is often only the name of the status."""
+"""The JSON keys with an error, the most specific first. Next to a `message`, `error` is often only the status name."""
 MAX_DEPTH = 5
 MAX_ERRORS = 5
 
 
 def find_error_text(response: Response, secrets: Collection[str]) -> str:
-    """Of an answer with a status 5xx, the errors in its JSON, or its first line of plain text. A page has none."""
+    """Return the errors in the JSON of a 5xx answer, or its first line of plain text. An HTML page has none."""
     body = response.raw_body.decode(errors="backslashreplace").strip()
     if response.status < 500 or len(response.raw_body) > response.limit_bytes or body.startswith("<"):
         return ""

@@ -77,7 +77,7 @@ class Response(Immutable):
     reason_phrase: str
     """The text next to the status, which some APIs use for the error."""
     headers: Mapping[str, str]
-    """By lower-case name."""
+    """The headers, by their names in lower case."""
     raw_body: bytes
     limit_bytes: int
     certificate_expires_at: datetime | None = None
@@ -111,7 +111,7 @@ def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
 
 @asynccontextmanager
 async def fail_request_on_tunnel_loss(tunnel: Tunnel | None, host: str, port: int) -> AsyncIterator[None]:
-    """As `Tunnel.detect_tunnel_failure`, but raises RequestError."""
+    """Raise RequestError if the tunnel fails during the block. See `Tunnel.detect_tunnel_failure`."""
     has_started = False
     try:
         async with fail_on_tunnel_loss(tunnel, host, port):

@@ -29,7 +29,10 @@ class Request(Immutable, kw_only=True):
     """How often it is sent on its connection. Above 1 only for HEAD, because the earlier bodies are not read."""
 
     def encode(self, connection: h11.Connection, *, is_last: bool = True) -> bytes:
-        """Raises RequestError if a text contains a line break or another character that HTTP does not allow."""
+        """Return the bytes to send.
+
+        Raises RequestError if a text has a character that HTTP forbids, such as a line break.
+        """
         headers = [*self.headers.items(), ("Connection", "close" if is_last else "keep-alive")]
         try:
             head = h11.Request(method=self.method, target=self.target, headers=headers)
@@ -51,7 +54,10 @@ async def send_request(
     pinned_fingerprints: Collection[str] = (),
     proxy_protocol: ProxyProtocol = "",
 ) -> Response:
-    """The final answer; `name` is the one in the certificate. Raises RequestError, OSError or ValueError."""
+    """Send a request, and return the final answer.
+
+    `name` is the one that the certificate must have. Raises RequestError, OSError or ValueError.
+    """
     connection = h11.Connection(h11.CLIENT, MAX_HEADER_BYTES)
     data = request.encode(connection)
     started_s = time.monotonic()

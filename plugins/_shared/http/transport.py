@@ -31,7 +31,7 @@ class _Backend(httpcore.AsyncNetworkBackend):
 
 
 class _Stream(httpcore.AsyncNetworkStream):
-    """It ignores timeouts, because the client has one deadline for the whole request."""
+    """One connection through the tunnel. It ignores timeouts, because the client has one deadline for the request."""
 
     def __init__(self, reader: StreamReader, writer: StreamWriter) -> None:
         self._reader = reader

@@ -62,7 +62,7 @@ def parse_statements(file: str, text: str) -> Iterator[Statement]:
 
 
 def check_syntax(file: str, text: str) -> None:
-    """Raises ParseError where nginx rejects the file and servers would be overlooked, as in a template."""
+    """Raise ParseError where nginx rejects the file and servers would be overlooked, as in a template."""
 
     def make_error(offset: int, cause: str) -> ParseError:
         return ParseError(f"{file}: line {text.count(chr(10), 0, offset) + 1}: {cause}; nginx does not accept this")
