@@ -68,9 +68,9 @@ lazy from console.watch.connections.run import run_connection_test
 SHUTDOWN_REASON = "the end of the console"
 """Why a run stops if the session ends by an error or is cancelled."""
 JOURNAL_READ_INTERVAL_S = 10.0
-"""Commands in other terminals write to the same journal."""
+"""How often the journal is read again, because commands in other terminals write to it too."""
 JOURNAL_READ_TIMEOUT_S = 3.0
-"""The journal may be on a disk that does not answer: the console must close nevertheless."""
+"""The time limit for a read. The journal may be on a disk that does not answer, and the console must still close."""
 
 
 class Session(Monitor):
@@ -95,7 +95,7 @@ class Session(Monitor):
         """The change that has started or ended last."""
         self._runs: list[Run] = []
         self.running_runbook: RunbookProgress | None = None
-        """Also while it is paused or waits for an answer; set by `RunbookRun`."""
+        """The runbook that runs, is paused, or waits for an answer; set by `RunbookRun`."""
         self.sharing: RunSharing | None = None
         self._run_watch = UnfinishedRunWatch(journal) if journal else None
         self._copier: JournalCopier | None = None
@@ -111,7 +111,7 @@ class Session(Monitor):
     async def open(
         file: ClusterFile, state_dir: Path, *, read_only: bool = False, once: bool = False, record: bool = False
     ) -> AsyncIterator[Session]:
-        """Like `Monitor.open`; without a writable journal the session is read-only."""
+        """Open a session like `Monitor.open`. Without a writable journal, the session is read-only."""
         plugins = await create_plugins(file)
         async with (
             open_journal(file, state_dir, read_only=read_only) as (journal, problem),
@@ -123,9 +123,10 @@ class Session(Monitor):
 
     @asynccontextmanager
     async def keep_open(self, *, once: bool = False, record: bool = False) -> AsyncIterator[Self]:
-        """Also copy and share the journal. At the end, wait for the runs: they need the plugins and the journal.
+        """Run the tasks of a monitor during the block, and also copy and share the journal.
 
-        If the block ends by an error or is cancelled, they stop after their current steps.
+        At the end, wait for the runs, because they need the plugins and the journal. If the block ends by an error or
+        is cancelled, they stop after their current steps.
         """
         async with AsyncExitStack() as stack:
             self._start_copier()
@@ -152,7 +153,10 @@ class Session(Monitor):
                 await self._wait_for_runs()
 
     async def _wait_for_runs(self) -> None:
-        """If this call is cancelled, all of them stop after their current steps, and it still waits for that."""
+        """Wait until all runs have ended.
+
+        If this call is cancelled, they stop after their current steps, and it still waits for that.
+        """
         try:
             for run in self.open_runs:
                 await run.wait()
@@ -254,7 +258,11 @@ class Session(Monitor):
         return complete_node_name(self.file.layout, target, new_role=found.new_node_role, role=role)
 
     def _is_listed_server(self, action: Action, name: str) -> bool:
-        """A load balancer may list a server that is not in the cluster file, under the name of a machine."""
+        """Whether this is the name of a server in the pools, and the action is for such servers.
+
+        It matters only where machines have several roles: a load balancer may list a server that is not in the cluster
+        file, under the name of a machine.
+        """
         if action.tier != "app" or action.new_node_role or not self.file.layout.has_shared_machines:
             return False
         return self.snapshot.find_app_server(name) is not None
@@ -328,14 +336,17 @@ class Session(Monitor):
             self.poller.inspector.request(question)
 
     async def wait_for_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-        """Like `make_plan`, but waits for data that is still being read, as the plan screen does."""
+        """Make a plan like `make_plan`, but wait for data that is still being read, as the plan screen does."""
         make = partial(self.make_plan, action, target, parameters)
         return await FreshDataWaiter(self.plan_on_snapshot).wait_for_plan(make, lambda: self.snapshot)
 
     def plan_on_snapshot(
         self, snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, ParameterValue], own_run: str = ""
     ) -> Plan:
-        """The planner of front ends, runbooks and engine, for an observed or predicted snapshot. Raises PlanError."""
+        """Make a plan for an observed or predicted snapshot. Raises PlanError.
+
+        This is the one planner of the front ends, the runbooks and the engine.
+        """
         if successor := parameters.get(SUCCESSOR_PARAMETER.name):
             parameters = {**parameters, SUCCESSOR_PARAMETER.name: self._complete_successor(str(successor))}
         for question in find_action(name).list_questions(target, parameters):
@@ -354,7 +365,10 @@ class Session(Monitor):
         return plan
 
     def _adapt_to_run(self, planner: PlanFactory) -> PlanFactory:
-        """A change that is continued without its runbook has no consent to a downtime, because that may have ended."""
+        """Return the planner for a run. Outside a runbook, it leaves out the consent to a downtime.
+
+        A change that is continued without its runbook has no such consent, because the downtime may have ended.
+        """
 
         def plan_without_consent(
             snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, ParameterValue]
@@ -391,7 +405,10 @@ class Session(Monitor):
         return await inspect_and_predict(self.poller, snapshot, predict)
 
     def _read_unloaded_files(self) -> set[Place]:
-        """Empty if the journal cannot be read: a run reports that."""
+        """Return the places of copied files that their programs have not loaded yet.
+
+        The result is empty if the journal cannot be read: a run reports that.
+        """
         with suppress(JournalError), open_for_reading(self._state_dir, self.journal) as journal:
             return read_unloaded_files(journal, self.snapshot)
         return set()
@@ -426,7 +443,7 @@ class Session(Monitor):
         return compare_with_baseline(run.plan, before, self.samples, run.ended_s) if changed else None
 
     async def read_newest_records(self) -> list[Record]:
-        """Also in a read-only session. Raises JournalError."""
+        """Return the newest records of the journal, also in a read-only session. Raises JournalError."""
         return await asyncio.to_thread(read_newest_records, self.journal, self._state_dir)
 
     @property
@@ -486,7 +503,7 @@ class Session(Monitor):
         return await self.read_recovery_plan_of(state, self.load_interrupted_plan(run), roll_back=roll_back)
 
     async def read_recovery_plan_of(self, state: RunState, plan: Plan, *, roll_back: bool) -> Plan:
-        """The same for a run that need not be in this journal yet, before its takeover. Raises PlanError."""
+        """Like `read_recovery_plan`, for a run that is not in this journal before its takeover. Raises PlanError."""
         await self.refresh()
         await interrupted.read_for_recovery(self.poller, plan)
         return self._plan_recovery(state, plan, roll_back=roll_back)
@@ -501,7 +518,7 @@ class Session(Monitor):
     def resume(self, run: str, confirmation: Confirmation, shown: Plan | None = None) -> Run:
         """Resume an interrupted run after its last completed step. Raises PlanError or JournalError.
 
-        `shown` is the recovery plan that was confirmed; None: the one that the run finds when it has the lock.
+        `shown` is the recovery plan that was confirmed. If it is None, the run uses the one it finds under the lock.
         """
         return self._recover(RunMode.RESUME, run, confirmation, shown)
 
@@ -518,11 +535,17 @@ class Session(Monitor):
         return None if self.active_run else await restore_held_servers(self._make_live_cluster(), reason)
 
     async def end_downtime(self, plan: Plan, reason: str) -> str:
-        """Make ordinary holds of those that a runbook with this change leaves behind; return why that has failed."""
+        """Turn the downtime holds that a runbook with this change leaves behind into ordinary ones.
+
+        Return why that has failed, or an empty text.
+        """
         return await end_downtime_marks(self._make_live_cluster(), plan, reason)
 
     async def record_manual_downtime(self, reason: str, *, lasts: bool) -> str:
-        """Hold all servers while the operator keeps clients out, or end that; return why that has failed."""
+        """Hold all servers while the operator keeps clients out, or end that.
+
+        Return why it failed, or an empty text.
+        """
         return await record_manual_downtime(self._make_live_cluster(), reason, lasts=lasts)
 
     async def close_run(self, run: str, reason: str) -> None:
@@ -531,7 +554,10 @@ class Session(Monitor):
         await self._read_unfinished_changes()
 
     async def _read_unfinished_changes(self, *, only_if_changed: bool = False) -> None:
-        """A journal that cannot be read keeps its last findings; each change reports that problem."""
+        """Update the unfinished changes from the journal, for their findings.
+
+        If the journal cannot be read, the last ones stay; each change reports that problem.
+        """
         if self._run_watch is None:
             return
         with suppress(JournalError, TimeoutError):

@@ -118,7 +118,10 @@ def _change_list(text: str, path: KeyPath, old: Sequence[object], new: Sequence[
 
 
 def _add(text: str, path: KeyPath, value: object) -> str:
-    """The text with a value after the last of its table or list, and before comments that may be about others."""
+    """Return the text with a new value after the last one of its table or list.
+
+    It goes before any comments there, because these may be about what follows.
+    """
     entries = list_entries(text)
     ancestors = (entry for entry in entries if entry.path == path[: len(entry.path)])
     parent = max(ancestors, key=lambda entry: len(entry.path), default=None)

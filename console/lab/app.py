@@ -64,7 +64,7 @@ class Application:
         return await self._answer_client(request, path)
 
     async def _answer_client(self, request: Request, path: str) -> JsonResponse:
-        """Like a PHP application, it reads its settings for each request."""
+        """Answer a request of a client. Like a PHP application, it reads its settings for each request."""
         try:
             settings = self._read_settings()
         except (OSError, ValueError) as error:
@@ -134,7 +134,10 @@ def _parse_field(body: bytes, name: str) -> str | None:
 
 
 def _log_error(error: Exception) -> None:
-    """Without the traceback: with one for each request, the last lines of the log would cover only seconds."""
+    """Log an error in one line.
+
+    With a traceback for each request, the last lines of the log would cover only seconds.
+    """
     LOG.error("%s: %s", type(error).__name__, _summarize_error(error))
 
 

@@ -121,7 +121,10 @@ def _end_fault(record: LabRecord, node: Node) -> None:
 
 
 def _set_mistyped_line(record: LabRecord, balancer: Node, line: str) -> None:
-    """The rest of the file stays as it is, because actions may have changed it."""
+    """Put this line at the end of a load balancer's file, in place of an earlier MISTYPED_LINE.
+
+    The rest of the file stays as it is, because actions may have changed it.
+    """
     path = record.layout.get_path(f"{balancer.name}.cfg")
     text = path.read_text("utf-8")
     if (changed := text.replace(MISTYPED_LINE, "") + line) != text:

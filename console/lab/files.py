@@ -19,7 +19,7 @@ HEALTH_PATH = "/api/v1/app/health-check"
 HEALTHY_RESPONSE_BODY = '{"states":{"mongodb":"ok"},"errors":[]}'
 HEALTHY_BODY_BASE64 = base64.b64encode(HEALTHY_RESPONSE_BODY.encode()).decode()
 EMPTY_STATE_FILE = "1\n# Written by Watchkeeper\n"
-"""As `config roles` creates it on a real load balancer."""
+"""The content of a state file without servers, as `config roles` creates it on a real load balancer."""
 
 
 def write_lab_files(layout: Layout, haproxy: str, *, with_state_files: bool) -> None:
@@ -51,7 +51,7 @@ def write_application_settings(layout: Layout, node: Node) -> None:
 
 
 def read_connection_string(layout: Layout) -> str:
-    """The application servers use the one in their installation, which is also the one that readiness tests."""
+    """Return the connection string in the servers' installation. The servers use it, and readiness tests it."""
     settings = dict(line.split("=", 1) for line in layout.read_secret(ENVIRONMENT_FILE).splitlines() if "=" in line)
     return settings["MONGODB_URL"]
 
@@ -129,13 +129,19 @@ lease_ttl_s = 20
 
 
 def _render_application(layout: Layout) -> str:
-    """All servers share one installation. The table accepts no path that a sudo rule would have to quote."""
+    """Return the `[application]` table for the one installation that all servers share.
+
+    It is left out for a path that a sudo rule would have to quote, because the table does not accept that.
+    """
     directory = str(layout.get_path("www"))
     return f"[application]\ndirectory = {_to_toml(directory)}\n\n" if re.fullmatch(r"[\w./@+-]+", directory) else ""
 
 
 def _render_data_path(layout: Layout, node: Node) -> str:
-    """A spare member does not report it, and its port does not distinguish it from the other processes here."""
+    """Return the `data_path` line for a spare member, and nothing for other nodes.
+
+    A spare member does not report its path, and its port does not distinguish it from the other processes here.
+    """
     return f"data_path = {_to_toml(str(layout.get_path(node.name)))}\n" if node.role == "member" and node.spare else ""
 
 

@@ -50,7 +50,7 @@ class LabProcess(msgspec.Struct, frozen=True):
                 os.kill(self.pid, number)
 
     def terminate(self) -> None:
-        """Ask it to end, even if it is paused."""
+        """Ask the process to end, even if it is paused."""
         self.send_signal(signal.SIGTERM)
         self.send_signal(signal.SIGCONT)
 
@@ -134,6 +134,7 @@ def wait_for_state(targets: Collection[LabProcess], state: ProcessState, timeout
 
 
 def _find_marked(home: Path) -> Iterator[LabProcess]:
+    """Yield the other processes whose environment marks them as part of this lab."""
     mark = f"{LAB_DIR_ENV_VAR}={home}".encode()
     for entry in Path("/proc").iterdir():
         if entry.name.isdigit() and int(entry.name) != os.getpid():

@@ -16,9 +16,9 @@ from console.lab import downloads
 from console.lab.error import LabError
 
 SBIN_PATH = "/usr/local/sbin:/usr/sbin:/sbin"
-"""Debian installs haproxy there; the PATH of most users does not contain it."""
+"""More folders to search. Debian installs haproxy there, and the PATH of most users does not contain them."""
 REQUIRED_DISK_MB = {"mongod": 600, "haproxy": 150}
-"""Free space during the download."""
+"""The free space that the download of each program needs."""
 
 ProgressCallback = Callable[[str], None]
 Downloader = Callable[[Path], None]

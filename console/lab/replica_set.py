@@ -111,7 +111,7 @@ def run_slow_query(layout: Layout, node: Node) -> None:
 
 
 def is_slow_query_running(layout: Layout, node: Node) -> bool:
-    """Raises LabError if the member cannot be asked."""
+    """Whether the lab's slow query runs on this member. Raises LabError if the member cannot be asked."""
     failure = f"Cannot start a slow query on {node.name}: {{error}}. {RUNNING_MEMBER_HINT}"
     with _log_in_to_member(layout, node, "monitor", failure=failure, socketTimeoutMS=LOCK_TIMEOUT_MS) as client:
         query = {"currentOp": 1, "appName": SLOW_QUERY_APPLICATION, "command.find": "orders"}

@@ -39,24 +39,24 @@ PHRASE_BY_ACTION = {
     "add-server": "add {} to the backends",
     "add-secondary": "add {} to the replica set",
 }
-"""For the actions whose name does not say what they do."""
+"""The words on the card for each action whose name does not say what it does."""
 STATUS_BY_GRADE = {
     "safe": Status(SafetyGrade.SAFE.word, StatusLevel.OK),
     "warning": Status("warning", StatusLevel.WARNING),
     "degraded": Status(SafetyGrade.DEGRADED.word, StatusLevel.WARNING),
 }
-"""By the stored grade of a repair."""
+"""The status to show for each stored grade of a repair."""
 
 
 class Card(NamedTuple):
-    """The title has the severity of the cause, or of its worst consequence."""
+    """The content of the card. Its title has the severity of the cause, or of its worst consequence."""
 
     title: Status
     texts: dict[str, str]
-    """By label, in the order in which they are read."""
+    """The texts by label, in the order in which they are read."""
     consequence_count: int
     grade: Status = Status()
-    """Of the plan of the step; without a label if the step is no planned action."""
+    """The grade of the next step's plan; without a label if that step is no planned action."""
     can_open_step: bool = False
 
 
@@ -66,13 +66,16 @@ def list_causes(snapshot: Snapshot) -> list[Finding]:
 
 
 def needs_card(snapshot: Snapshot) -> bool:
-    """Failing requests need a card even without a finding, because a narrow screen has no other room for the reason."""
+    """Whether there is a cause to show, or requests fail unexpectedly.
+
+    Failing requests need a card even without a finding, because a narrow screen has no other room for the reason.
+    """
     has_unexpected_failures = snapshot.availability.requests.is_failing and not is_switching_primary(snapshot)
     return has_unexpected_failures or bool(list_causes(snapshot))
 
 
 def present_card(snapshot: Snapshot) -> Card | None:
-    """None if there are at most tips."""
+    """Return the card for the most important cause, or None if there are at most tips."""
     if not needs_card(snapshot):
         return None
     if not (causes := list_causes(snapshot)):
@@ -126,7 +129,7 @@ def describe_step(step: NextStep) -> str:
 
 
 def describe_clients(service: ServiceAvailability, *, is_slow: bool = False) -> str:
-    """`69 requests are waiting, 0 failed; writes wait`."""
+    """Describe what clients get, such as `69 requests wait, 0 failed; all writes wait`."""
     if service.requests.result is service.writes.result is SuccessState.YES and not service.requests.is_only_probed:
         if failed := service.requests.traffic.failed:
             return f"requests and writes succeed; {pluralize(failed, 'request')} failed in the last seconds"
@@ -140,7 +143,7 @@ def describe_clients(service: ServiceAvailability, *, is_slow: bool = False) -> 
 
 
 def count_tips(snapshot: Snapshot) -> str:
-    """`1 warning, 2 tips`: the findings that the card does not show; empty if there are none."""
+    """Count the findings that the card does not show, as in `1 warning, 2 tips`; empty if there are none."""
     severities = [finding.severity for finding in snapshot.findings if is_tip(finding)]
     tips = severities.count(Severity.INFO)
     counts = {"warning": len(severities) - tips, "tip": tips}
@@ -172,7 +175,7 @@ def _describe_answer(name: str, answer: Availability) -> str:
 
 
 def _list_evidence(evidence: Evidence, subject: str, now: datetime) -> dict[str, str]:
-    """The best pieces of each kind, or else that nothing was found."""
+    """Return the card's texts for the best evidence of each kind, by label, or else that nothing was found."""
     texts = {"Measured": describe_facts(evidence.facts[:2], subject)}
     for quote in evidence.quotes[:1]:
         texts["Error"] = describe_quote(quote, subject)
@@ -190,7 +193,7 @@ def _list_evidence(evidence: Evidence, subject: str, now: datetime) -> dict[str,
 
 
 def _describe_working_parts(step: NextStep, evidence: Evidence | None, snapshot: Snapshot) -> str:
-    """Only if neither a check nor an error says what is wrong."""
+    """Name the parts that were seen to work, but only if neither a check nor an error says what is wrong."""
     repair = step.repair
     if repair is None or evidence is None or repair.obstacle or any(not q.is_routine for q in evidence.quotes):
         return ""
@@ -209,7 +212,7 @@ def _name_grade(grade: str) -> Status:
 
 
 def _summarize_fault(finding: Finding, snapshot: Snapshot, shown: NextStep) -> str:
-    """Its title, and its action if that can run now and is not the one that the card shows."""
+    """Return the title of another fault, with its action if that can run now and is not the one on the card."""
     step = suggest_next_step(finding, snapshot)
     if step.repair and step.repair.grade and (step.action, step.target) != (shown.action, shown.target):
         return f"{make_title(finding)}; next: {step.action} {step.target}"
@@ -217,7 +220,10 @@ def _summarize_fault(finding: Finding, snapshot: Snapshot, shown: NextStep) -> s
 
 
 def _list_steps(cause: Finding, step: NextStep, snapshot: Snapshot) -> dict[str, str]:
-    """The repair comes second while an election runs, and while an operator has taken the node out of service."""
+    """Return the card's texts "Now" and "Then".
+
+    The repair comes second while an election runs, and while an operator has taken the node out of service.
+    """
     repair = describe_step(step)
     replica_set = snapshot.replica_set
     if is_electing(snapshot):

@@ -23,24 +23,27 @@ class ChangeMarks(NamedTuple):
     """What the tiers show about a change."""
 
     rows: tuple[MarkedRow, ...] = ()
-    """The target first."""
+    """The rows to mark, the target first."""
     transitions: tuple[str, ...] = ()
-    """Such as `app2 ready → drain`."""
+    """The expected changes of state, such as `app2 ready → drain`."""
     serving: str = ""
-    """Such as `3 → 2 of 3`; empty if the number of servers in service stays the same."""
+    """The change in the number of servers in service, such as `3 → 2 of 3`; empty if it stays the same."""
 
     def list_names(self, tier: str) -> tuple[str, ...]:
         return tuple(row.name for row in self.rows if row.tier in (tier, ANY_TIER))
 
 
 def mark_targets(*plans: Plan) -> ChangeMarks:
-    """Only the targets: a plan that has begun, or that follows another, cannot be predicted from the current state."""
+    """Mark only the targets of these plans.
+
+    A plan that has begun, or that follows another, cannot be predicted from the current state.
+    """
     tiers = {action.name: action.tier for action in ACTIONS}
     return ChangeMarks(tuple(MarkedRow(tiers.get(plan.action, ANY_TIER), plan.target) for plan in plans))
 
 
 def predict_marks(snapshot: Snapshot, plan: Plan) -> ChangeMarks:
-    """The target, and each node whose state differs after the plan, such as the next Primary."""
+    """Mark the target, and each node whose state differs after the plan, such as the next Primary."""
     before = _describe_states(snapshot)
     after = _describe_states(predict_snapshot(snapshot, plan))
     changed = [row for row in before | after if before.get(row) != after.get(row)]
@@ -52,7 +55,7 @@ def predict_marks(snapshot: Snapshot, plan: Plan) -> ChangeMarks:
 
 
 def _describe_states(snapshot: Snapshot) -> dict[MarkedRow, str]:
-    """Of all nodes but the spares."""
+    """Return the state of each node in a word or two, without the spares."""
     states: dict[MarkedRow, str] = {}
     for balancer in snapshot.balancers:
         has_address = balancer.failover and balancer.failover.held_addresses

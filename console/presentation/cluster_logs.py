@@ -25,12 +25,12 @@ SKIPPED_STATUS = Status("skipped", StatusLevel.WARNING)
 
 
 class ErrorSummary(NamedTuple):
-    """One group of errors, compared with an onset."""
+    """One group of errors, compared with the onset: the time from which an error counts as new."""
 
     key: GroupKey
     is_new: bool
     is_past_known: bool
-    """Its logs were read back to before the onset."""
+    """Whether its logs were read back to before the onset."""
     counts_by_node: Mapping[str, int]
     count_before: int
     first_at: datetime
@@ -60,7 +60,7 @@ def find_fault_onset(snapshot: Snapshot) -> datetime | None:
 
 
 def choose_onset(fault_onset: datetime | None, period_s: float, now: datetime) -> datetime:
-    """The beginning of the fault, or else of the last third of the period.
+    """Return the time from which errors are new: the beginning of the fault, or else of the period's last third.
 
     A fault that began before the period is of no use: compared with it, every error would be new.
     """
@@ -71,7 +71,10 @@ def choose_onset(fault_onset: datetime | None, period_s: float, now: datetime) -
 
 
 def summarize_errors(groups: CountedGroups, onset: datetime, now: datetime) -> list[ErrorSummary]:
-    """The new ones first; within both parts, routine entries last, and otherwise by severity and count."""
+    """Summarize each group of errors, the new ones first.
+
+    Among the new and among the old ones, routine entries come last, and the others are sorted by severity and count.
+    """
     onset = onset.replace(microsecond=0)  # entries are counted by the second
     summaries = []
     for key, entries_by_node in groups.items():
@@ -102,20 +105,20 @@ def list_error_cells(error: ErrorSummary, now: datetime) -> tuple[str, ...]:
 
 
 def describe_period(subject: str, reader: ClusterLogReader) -> str:
-    """`Errors of all nodes, last 15 min`."""
+    """Return a title such as `Errors of all nodes, last 15 min`."""
     names, unasked_count = reader.sample
     nodes = f"{len(names)} of {len(names) + unasked_count:,}" if unasked_count else "all"
     return f"{subject} of {nodes} nodes, last {format_duration(reader.period_s)}"
 
 
 def count_new_errors(errors: Sequence[ErrorSummary], onset: datetime, now: datetime) -> str:
-    """`2 new since 03:14:00 UTC, 1 older`."""
+    """Return a text such as `2 new since 03:14:00 UTC, 1 older`."""
     new_count = sum(error.is_new for error in errors)
     return f"{new_count or 'none'} new since {format_time(onset, now=now)}, {len(errors) - new_count} older"
 
 
 def describe_occurrences(error: ErrorSummary, now: datetime) -> str:
-    """`41 times, last at 03:14:40`, and why it is marked if that is not obvious."""
+    """Return `41 times, last at 03:14:40`, and why the error is marked as new if that is not obvious."""
     times = "once," if error.total == 1 else f"{error.total:,} times, last"
     text = f"{times} at {format_time(error.newest.at, now=now, zone=False)}"
     if error.is_new and not error.is_past_known:
@@ -124,7 +127,7 @@ def describe_occurrences(error: ErrorSummary, now: datetime) -> str:
 
 
 def describe_empty_result(noun: str, reader: ClusterLogReader) -> str:
-    """It speaks only for the logs that were read."""
+    """Say why there is nothing to list. The text claims no errors only for the logs that were read."""
     if reader.read_logs:
         return f"no {noun} in {pluralize(len(reader.read_logs), 'log')}"
     return "reading the logs…" if reader.awaited_nodes else "no log could be read"

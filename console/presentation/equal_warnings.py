@@ -1,4 +1,4 @@
-"""A person reads a warning that several nodes share only once."""
+"""Merges a warning that several nodes share, so that a person reads it only once."""
 
 import re
 from collections.abc import Hashable, Sequence
@@ -12,7 +12,7 @@ from console.cluster.snapshot import Finding, Severity
 
 
 def merge_equal_warnings(findings: Sequence[Finding]) -> list[Finding]:
-    """Warnings about the set-up that differ only in their node become one, in the place of the first.
+    """Merge the warnings about the set-up that differ only in their node, in the place of the first of them.
 
     Faults stay apart, because each has its own evidence and repair.
     """
@@ -29,7 +29,10 @@ def _concerns_setup(finding: Finding) -> bool:
 
 
 def _make_key(finding: Finding) -> Hashable:
-    """Only the first mention is left out: a later one may be the load balancer on the same machine."""
+    """Return what equal warnings have in common: code, severity, and the message without the node's name.
+
+    Only the first mention is left out: a later one may be the load balancer on the same machine.
+    """
     return finding.code, finding.severity, re.sub(rf"\b{re.escape(finding.subject)}\b", "", finding.message, count=1)
 
 

@@ -30,7 +30,7 @@ def present_evidence(evidence: Evidence | None, limit: int = 2) -> list[Row]:
 
 
 def describe_quote(quote: Quote, subject: str = "") -> str:
-    """`nginx on app2: connect() failed`; the node is left out if it is the `subject`."""
+    """Describe a quote, as in `nginx on app2: connect() failed`. The node is left out if it is the `subject`."""
     place = "" if quote.nodes == (subject,) else f" on {_name_nodes(quote.nodes)}"
     request = f", for {quote.request}" if quote.request else ""
     doubt = " (may be unrelated)" if quote.is_doubtful else ""
@@ -38,7 +38,10 @@ def describe_quote(quote: Quote, subject: str = "") -> str:
 
 
 def describe_frequency(quote: Quote, now: datetime) -> str:
-    """`41 times since 03:14:02, never before, not on app1 or app3`; empty if it is not from a log."""
+    """Say how often a quote occurred, as in `41 times since 03:14:02, never before, not on app1 or app3`.
+
+    The text is empty if the quote is not from a log.
+    """
     if quote.first_at is None:
         return ""
     time = format_time(quote.first_at, now=now, zone=False)
@@ -51,18 +54,18 @@ def describe_frequency(quote: Quote, now: datetime) -> str:
 
 
 def describe_fact(fact: HostFact, subject: str = "") -> str:
-    """`db1: mongod was killed by SIGKILL`; the node is left out if it is the `subject`."""
+    """Describe a fact, as in `db1: mongod was killed by SIGKILL`. The node is left out if it is the `subject`."""
     return fact.text if fact.nodes in ((), (subject,)) else f"{_name_nodes(fact.nodes)}: {fact.text}"
 
 
 def describe_facts(facts: Sequence[HostFact], subject: str) -> str:
-    """The nodes of the first fact are not repeated."""
+    """Join facts into one text, without repeating the nodes of the first one."""
     others = (fact.text if fact.nodes == facts[0].nodes else describe_fact(fact) for fact in facts[1:])
     return "; ".join((describe_fact(facts[0], subject), *others)) if facts else ""
 
 
 def describe_change(change: HostFact, now: datetime, subject: str = "") -> str:
-    """`03:14:01 php8.2-fpm was restarted`."""
+    """Describe a change on a host, as in `03:14:01 php8.2-fpm was restarted`."""
     return f"{format_time(change.at or now, now=now, zone=False)} {describe_fact(change, subject)}"
 
 

@@ -1,4 +1,4 @@
-"""Plans name options, as commands take them. A form has a field for each, so there the plan names the field."""
+"""Rewords the texts of a plan for a form: where they name an option of a command, they then name its field."""
 
 import re
 from collections.abc import Collection, Iterable
@@ -13,12 +13,12 @@ from console.change.values.plan import Plan
 OPTION_PATTERN = re.compile(r"`--(?P<quoted>[\w-]+)(?: (?P<value>[^` ]+))?`|`[^`]*`|(?<![\w-])--(?P<bare>[\w-]+)")
 """An option in backticks, with or without a value; a command in backticks, which stays as it is; or a bare option."""
 WORDS_BEFORE_FIELD = ("with ", "leave out ", "use ")
-"""After these, an option means the field itself and not its value: "leave out to" would be no sentence."""
+"""The words after which an option means the field itself, and not its value: "leave out to" is no sentence."""
 ALL_FIELDS = frozenset(parameter.name for action in ACTIONS for parameter in action.parameters)
 
 
 def name_fields_in_plan(plan: Plan, fields: Collection[str] | None = None) -> Plan:
-    """A copy to show, with the notes and fixes reworded."""
+    """Return a copy of the plan to show, whose notes and fixes name fields instead of options."""
     return replace(
         plan,
         notes=tuple(name_fields(note, fields) for note in plan.notes),
@@ -27,14 +27,18 @@ def name_fields_in_plan(plan: Plan, fields: Collection[str] | None = None) -> Pl
 
 
 def name_fields_in_stages(stages: Iterable[DryRunStage], fields: Collection[str]) -> tuple[DryRunStage, ...]:
-    """Copies to show. An option that is no parameter of the runbook refers to a new plan."""
+    """Return copies of the stages to show, whose messages name fields instead of options.
+
+    An option that is no parameter of the runbook refers to the field of a new plan.
+    """
     return tuple(replace(stage, message=name_fields(name_fields(stage.message, fields))) for stage in stages)
 
 
 def name_fields(text: str, fields: Collection[str] | None = None) -> str:
-    """`--sticky move` becomes `"move" in the field sticky`, and `a larger --cache` becomes `a larger cache`.
+    """Replace the options in a text by the fields of a form.
 
-    A screen without `fields`, such as that of a runbook or a rollback, refers to those of a new plan.
+    `--sticky move` becomes `"move" in the field sticky`, and `a larger --cache` becomes `a larger cache`. A screen
+    without `fields`, such as that of a runbook or a rollback, refers to those of a new plan.
     """
     known = ALL_FIELDS if fields is None else fields
     place = " of a new plan" if fields is None else ""

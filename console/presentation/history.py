@@ -19,7 +19,10 @@ from console.presentation.rows import Row, Section, Status, StatusLevel, make_la
 
 TABS = ("all", "incidents", "changes")
 GAP_TOLERANCE = timedelta(seconds=5)
-"""An incident that is found after a gap begins with the first snapshot after it."""
+"""How long after a gap an incident may begin, and still be counted as found at its end.
+
+Such an incident begins with the first snapshot after the gap.
+"""
 STEP_STATUS_BY_OUTCOME = {"success": Status("done", StatusLevel.OK), "failure": Status("failed", StatusLevel.FAILED)}
 
 
@@ -29,10 +32,10 @@ class HistoryEntry(Immutable, kw_only=True):
     key: str
     at: datetime
     incident: Incident | None = None
-    """The row of the timeline; of a change, it has the observed effects."""
+    """Its row of the timeline. For a change, that row has the observed effects."""
     change: RunState | None = None
     parent: Incident | None = None
-    """The incident that it is folded into."""
+    """The incident below which this entry is listed."""
 
     @property
     def is_incident(self) -> bool:
@@ -50,7 +53,7 @@ class HistoryEntry(Immutable, kw_only=True):
 
     @property
     def subject(self) -> str:
-        """`db1 failed, db2 took over`, `Drain app2`."""
+        """What happened, such as `db1 failed, db2 took over` or `Drain app2`."""
         if self.change:
             is_corrupt = self.change.outcome is Outcome.CORRUPT
             return "a record" if is_corrupt else self.change.title or self.change.action_and_target
@@ -58,7 +61,7 @@ class HistoryEntry(Immutable, kw_only=True):
 
     @property
     def title(self) -> str:
-        """Of a change with who and why: `ann: drain app2 ("patch")`."""
+        """The subject; for a change also who made it and why: `ann: drain app2 ("patch")`."""
         if self.change is None:
             return self.subject
         reason = f' ("{self.change.reason}")' if self.change.reason else ""
@@ -66,13 +69,13 @@ class HistoryEntry(Immutable, kw_only=True):
 
     @property
     def election_text(self) -> str:
-        """Of a change, who became Primary through it: `db2 took over`."""
+        """Who became Primary through a change: `db2 took over`. It is empty for other entries."""
         elections = self.incident.elections if self.change and self.incident else ()
         return ", then ".join(map(describe_election, elections))
 
     @property
     def result(self) -> str:
-        """What clients got; of a change that was not completed, first how it ended."""
+        """What clients got. For a change that was not completed, the text first says how it ended."""
         if change := self.change:
             clients = change.client_impact
             ending = describe_outcome(change.outcome, "" if change.has_begun else change.message)
@@ -88,7 +91,7 @@ class HistoryEntry(Immutable, kw_only=True):
 def build_history(timeline: Sequence[Incident], changes: Iterable[RunState] | None) -> list[HistoryEntry]:
     """The rows of the timeline and all changes; the entries that belong to an incident follow it, oldest first.
 
-    Of changes with the same run, the first one is used. None: there is no journal, as in a saved period.
+    Of changes with the same run, the first one is used. `changes` is None without a journal, as in a saved period.
     """
     effects_by_run = {row.actions[0].run_id: row for row in timeline if row.kind == "change"}
     unique: dict[str, RunState] = {}
@@ -121,7 +124,7 @@ def select_entries(entries: Iterable[HistoryEntry], tab: str) -> list[HistoryEnt
 
 
 def count_entries(entries: Iterable[HistoryEntry], tab: str) -> int:
-    """Incidents are counted without what is folded into them."""
+    """Count the entries of a tab. The tab of incidents does not count the entries that are listed below them."""
     return sum(entry.is_incident or tab != "incidents" for entry in select_entries(entries, tab))
 
 
@@ -143,7 +146,7 @@ def list_journal_warnings(entries: Iterable[HistoryEntry]) -> Iterator[str]:
 
 
 def present_entry(entry: HistoryEntry) -> list[Section]:
-    """First its summary; then the steps of a change, and the events that were observed."""
+    """Return the details of an entry: its summary, the steps of a change, and the events that were observed."""
     observed = [event for event in entry.incident.entries if not event.operator] if entry.incident else []
     sections = [Section("Events", present_events(entry.incident, observed) if entry.incident else [])]
     if change := entry.change:
@@ -171,7 +174,7 @@ def _list_recorded_changes(timeline: Iterable[Incident]) -> Iterator[RunState]:
 
 
 def _find_gap_parent(row: Incident, failures: Iterable[Incident]) -> Incident | None:
-    """The incident during which the cluster was not observed; None for other rows."""
+    """Return the incident that a gap in the observation belongs to; None if it has none, or the row is no gap."""
     if row.cause.code != NOT_OBSERVED_CODE or row.ended_at is None:
         return None
     begun = (failure for failure in failures if failure.started_at <= row.ended_at + GAP_TOLERANCE)
@@ -179,7 +182,7 @@ def _find_gap_parent(row: Incident, failures: Iterable[Incident]) -> Incident | 
 
 
 def _is_repair(change: RunState, failure: Incident) -> bool:
-    """Whether it began during the incident, on one of its nodes or on the whole cluster."""
+    """Whether a change began during the incident, on one of its nodes or on the whole cluster."""
     if not failure.started_at <= change.at <= (failure.ended_at or change.at):
         return False
     subjects = (*failure.cause.subjects, *(problem.subject for problem in failure.problems))

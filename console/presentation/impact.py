@@ -35,6 +35,7 @@ def list_changed_figures(impact: Impact) -> Iterator[tuple[str, str]]:
 
 
 def _rate(state: Redundancy) -> Iterator[Span]:
+    """Yield the cells of one column, each coloured by whether its figure is enough."""
     for text, enough, known in (
         (f"{state.servers_up} of {state.non_backup_server_count}", state.servers_up > 0, state.are_servers_known),
         (f"{state.serving_weight_fraction:.0%}", state.serving_weight_fraction > 0, state.are_servers_known),

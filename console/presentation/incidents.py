@@ -52,7 +52,7 @@ def present_incident(incident: Incident, *, with_operators: bool = True) -> list
 
 
 def label_ending(incident: Incident) -> str:
-    """The service can be back while the incident is still open."""
+    """Return the label for what ended an outage. It differs while the incident is open, but the service is back."""
     return "restored by" if incident.is_open else "ended by"
 
 
@@ -86,7 +86,10 @@ def find_mentioned_incident(incidents: Iterable[Incident], now: datetime) -> Inc
 
 
 def find_latest_incident(candidates: Sequence[Incident]) -> Incident | None:
-    """An outage is preferred to a later incident without one: after a lost Primary, its restart says less."""
+    """Return the newest incident, or an outage shortly before it.
+
+    An outage is preferred to a later incident without one: after a lost Primary, its restart says less.
+    """
     if not candidates:
         return None
     newest = max(incident.started_at for incident in candidates)

@@ -9,18 +9,18 @@ from console.presentation.readiness import summarize_failure, summarize_reboot
 from console.presentation.rows import Status, StatusLevel
 
 FAULT_LEVELS = (StatusLevel.FAILED, StatusLevel.WARNING, StatusLevel.OFF)
-"""The worst first; the last one is that of an accepted risk."""
+"""The levels that count as a fault, the worst first. The last one is that of an accepted risk."""
 LABEL_BY_LEVEL = {StatusLevel.WARNING: "to correct", StatusLevel.UNKNOWN: "not known", StatusLevel.OFF: "accepted"}
 DEFAULT_NAMES_LENGTH = 30
 
 
 class JoinedRow(NamedTuple):
-    """Machines with the same two answers, then the failure domains whose loss is no worse than theirs."""
+    """Machines with the same answers for a failure and a reboot, and the failure domains whose loss is no worse."""
 
     rows: Sequence[ReadinessRow]
     failure: Status
     reboot: Status
-    """Without a label if it has only failure domains."""
+    """The answer for a reboot; without a label if the row has only failure domains."""
 
     @property
     def names(self) -> list[str]:
@@ -41,7 +41,7 @@ class JoinedRow(NamedTuple):
 
 
 def join_equal_rows(readiness: Readiness) -> list[JoinedRow]:
-    """The worst first. Each machine and failure domain is in exactly one of them.
+    """Join the rows with equal answers, the worst first. Each machine and failure domain is in exactly one.
 
     Machines are joined only within a tier, because the same answer has other reasons in another one.
     """
@@ -71,7 +71,7 @@ def join_equal_rows(readiness: Readiness) -> list[JoinedRow]:
 
 
 def summarize_joined_rows(joined_rows: Sequence[JoinedRow]) -> Status:
-    """Counts the machines and failure domains by their worst answer: `1 to correct, 2 not known`."""
+    """Count the machines and failure domains by their worst answer: `1 to correct, 2 not known`."""
     counts = Counter(_find_worst_level(joined) for joined in joined_rows for _ in joined.rows)
     text = ", ".join(f"{counts[level]} {label}" for level, label in LABEL_BY_LEVEL.items() if counts[level])
     if not text:
@@ -96,7 +96,7 @@ def _find_worst_level(joined: JoinedRow) -> StatusLevel:
 
 
 def _rank(joined: JoinedRow) -> tuple[bool, ...]:
-    """Faults, then unknown losses, then pauses. A test that was not made moves no row."""
+    """Return the sort key of a row: faults, then unknown losses, then pauses. A test that was not made moves no row."""
     levels = (joined.failure.severity, joined.reboot.severity)
     is_known = joined.rows[0].prediction.is_survived is not None
     return *(level not in levels for level in FAULT_LEVELS), is_known, not joined.rows[0].pauses

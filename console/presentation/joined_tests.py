@@ -47,7 +47,7 @@ def list_passed_answers(joined: JoinedRow) -> list[Answer]:
 
 @cache_by_identity
 def count_passed_tests(joined: JoinedRow) -> Answer | None:
-    """With the age of the oldest; None if none has passed."""
+    """Say how many further tests have passed, with the age of the oldest; return None if none has."""
     passed = [test for _, test in _list_further_tests(joined) if test.result is Result.PASSED]
     ages_s = [test.age_s for test in passed if test.age_s is not None]
     age = f", {format_rounded_duration(round(max(ages_s)))} ago" if ages_s else ""
@@ -64,7 +64,10 @@ def list_domain_answers(joined: JoinedRow, domains: Iterable[FailureDomain]) -> 
 
 
 def is_whole_domain(row: ReadinessRow, domain: FailureDomain) -> bool:
-    """A failure domain with a single machine has no row of its own."""
+    """Whether a row stands for this failure domain: it is its row, or that of its only machine.
+
+    A failure domain with a single machine has no row of its own.
+    """
     if row.prediction.kind == "domain":
         return row.prediction.name == domain.name
     nodes = row.prediction.nodes
@@ -74,7 +77,7 @@ def is_whole_domain(row: ReadinessRow, domain: FailureDomain) -> bool:
 
 
 def present_all_tests(joined: JoinedRow) -> list[Section]:
-    """Those of each machine and failure domain, with their codes and ages."""
+    """Return the tests of each machine and failure domain of the row, with their codes and ages."""
     if len(joined.rows) == 1:
         return present_tests(joined.rows[0])
     listed = joined.rows[:MAX_LISTED_MACHINES]
@@ -85,11 +88,12 @@ def present_all_tests(joined: JoinedRow) -> list[Section]:
 
 
 def _list_further_tests(joined: JoinedRow) -> list[tuple[ReadinessRow, ReadinessTest]]:
+    """Return each test with its row, except the first of each row, which says what would take over."""
     return [(row, test) for row in joined.rows for test in row.tests[1:]]
 
 
 def _join_tests(joined: JoinedRow, tests: Iterable[tuple[ReadinessRow, ReadinessTest]]) -> list[Answer]:
-    """An answer names its subjects, unless it holds for every machine of the row."""
+    """Join tests with equal answers. An answer names its subjects, unless it holds for every machine of the row."""
     subjects_by_answer: dict[Answer, dict[str, None]] = {}
     for row, test in tests:
         subjects_by_answer.setdefault(_make_answer(row, test), {})[test.subject] = None

@@ -9,10 +9,10 @@ from console.base.values.text import clean
 from console.presentation.rows import StatusLevel
 
 MAX_WIDTH = 100
-"""Longer lines are hard to read."""
+"""The width at which text is wrapped also on a wide screen, because longer lines are hard to read."""
 MIN_REMARK_GAP = 2
 REMARK_END_COLUMN = 78
-"""Further to the right, a remark would be far from its text."""
+"""The column at which a remark ends. Further to the right, it would be far from its text."""
 SPACE_BEFORE_UNIT_PATTERN = re.compile(r"(?<=\d) (?=(ms|s|min|h|d|[KMGT]iB)\b)")
 NO_BREAK_SPACE = "\xa0"
 MIN_TEXT_WIDTH = 20
@@ -26,11 +26,11 @@ class Span(NamedTuple):
 
 
 Line = tuple[Span, ...]
-"""Without parts: a blank line, which may be left out for lack of room."""
+"""The parts of one line. A line without parts is blank, and may be left out for lack of room."""
 
 
 def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> list[Line]:
-    """A text after a prefix, with a remark at the right margin. What is between backticks is emphasised."""
+    """Wrap a text after a prefix, with a remark at the right margin. What is between backticks is emphasised."""
     width = min(width, MAX_WIDTH)
     indent = len(prefix.text) if len(prefix.text) <= width // 2 else 2
     rows = textwrap.wrap(
@@ -57,7 +57,7 @@ def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> li
 
 
 def drop_blank_lines[AnyLine: Sized](lines: list[AnyLine], height: int) -> list[AnyLine]:
-    """Without as many blank lines as are needed to fit a height, the last ones first."""
+    """Remove as many blank lines as are needed to fit a height, the last ones first."""
     blanks = [index for index, line in enumerate(lines) if not line]
     dropped = blanks[::-1][: max(0, len(lines) - height)]
     return [line for index, line in enumerate(lines) if index not in dropped]
@@ -68,7 +68,7 @@ def measure(line: Line) -> int:
 
 
 def capitalize(text: str, *names: str) -> str:
-    """A name keeps its spelling. The first word is a name if it is one of `names`, or has a digit, as `app2` does."""
+    """Begin a text with a capital, unless its first word is a name: one of `names`, or a word with a digit."""
     first_word = text.partition(" ")[0].rstrip(",:;")
     is_name = first_word in names or any(character.isdigit() for character in first_word)
     return text if is_name else text[:1].upper() + text[1:]

@@ -18,7 +18,10 @@ class MainAction(NamedTuple):
 
 
 def choose_main_action(snapshot: Snapshot, action: str, name: str) -> MainAction:
-    """`drain` and `resize` apply to the selected node `name`, and the other two to the replica set."""
+    """Return the plan that the key of a main action opens.
+
+    `drain` and `resize` apply to the selected node `name`, and the other two to the replica set.
+    """
     if action == "drain":
         return _choose_drain(snapshot, name)
     if action == "resize":
@@ -35,7 +38,7 @@ def choose_main_action(snapshot: Snapshot, action: str, name: str) -> MainAction
 
 
 def _choose_drain(snapshot: Snapshot, name: str) -> MainAction:
-    """The same key returns a server that is out of service on every load balancer."""
+    """Return `drain` for a server, or `ready` if it is out of service on every load balancer: one key does both."""
     server = snapshot.find_app_server(name)
     if server is None or not server.entries:
         return MainAction("drain", "drain", problem="To drain a server, first select one that is in a backend")

@@ -64,7 +64,7 @@ class NodeSummary(NamedTuple):
 def summarize_node(
     snapshot: Snapshot, tier: str, name: str, last_change: str = "", pauses: Sequence[Pause] = ()
 ) -> NodeSummary:
-    """`pauses`: those that were measured in past takeovers, the newest first."""
+    """Return the facts about a node. `pauses` are those that were measured in past takeovers, the newest first."""
     node = snapshot.find_node(name)
     part = _find_part(snapshot, tier, name)
     facts = [] if part is None else [*_list_problems(part), *_list_main_facts(snapshot, part)]
@@ -84,7 +84,7 @@ def summarize_node(
 
 
 def _find_part(snapshot: Snapshot, tier: str, name: str) -> Part | None:
-    """None for a row of the hosts."""
+    """Return the server, load balancer or member that a row shows; None for a row of the hosts."""
     parts: dict[str, Sequence[Part]] = {
         "balancer": snapshot.balancers,
         "app": (*snapshot.app_servers, *snapshot.spare_servers),
@@ -94,7 +94,7 @@ def _find_part(snapshot: Snapshot, tier: str, name: str) -> Part | None:
 
 
 def _make_title(name: str, part: Part | None, node: Node | None) -> str:
-    """`db2  member in rack-b`."""
+    """Return a title such as `db2  member in rack-b`."""
     roles = {Balancer: "load balancer", AppServer: "server", Member: "member", SpareMember: "spare member"}
     if part is None:
         return f"{node.machine_name if node else name}  host"
@@ -169,7 +169,7 @@ def _list_backends_of_balancer(snapshot: Snapshot, balancer: Balancer) -> Iterat
 
 
 def _present_state(entry: PoolMember) -> Phrase:
-    """Always of one width, so that nothing after it moves."""
+    """Return the state of a server in a backend, always of one width, so that nothing after it moves."""
     state = present_server_state(entry.admin, get_shown_check(entry))
     if not entry.known:
         state = Phrase("unknown", StatusLevel.UNKNOWN)
@@ -192,7 +192,7 @@ def _list_share(snapshot: Snapshot, entries: Sequence[PoolMember]) -> Iterator[T
 
 
 def _sum_requests_per_s(snapshot: Snapshot, entry: PoolMember) -> float:
-    """Those of all servers in its backend."""
+    """Add up the requests per second of all servers in the backend of this entry."""
     return sum(
         peer.requests_s or 0.0 for _, peer in group_by_backend(snapshot).get((entry.balancer, entry.backend), ())
     )
@@ -229,7 +229,7 @@ def _list_replication(snapshot: Snapshot, member: Member) -> Iterator[Fact]:
 
 
 def _list_loss(snapshot: Snapshot, name: str, pauses: Sequence[Pause]) -> Iterator[Fact]:
-    """The row of the view "what if" for its machine.
+    """Yield what would happen if the node's machine failed, as the view "what if" says it.
 
     Only that view asks the hosts for further tests. Without them, a loss that would be survived gets no symbol.
     """

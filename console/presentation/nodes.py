@@ -51,7 +51,7 @@ def list_components(snapshot: Snapshot) -> dict[str, Sequence[ClusterComponent]]
 
 
 def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
-    """Its own facts, then what others report about it; empty if the tier has nothing of this name."""
+    """Return the facts of a node, then what others report about it; nothing if the tier has no such node."""
     sections = _present_component(snapshot, tier, name)
     hold = snapshot.find_hold(name)
     if sections and hold:
@@ -63,7 +63,7 @@ def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
 
 
 def present_size(node: Node) -> Section:
-    """What its host has, and what its service may use of that."""
+    """Return what the host of a node has, and what its service may use of that."""
     facts = _describe_host(node) | _describe_service(node)
     del facts["roles"]
     return Section("Host and size", make_labelled_rows(facts))
@@ -226,7 +226,7 @@ def _present_member(replica_set: ReplicaSet, member: Member) -> Section:
 
 
 def _describe_own_view(member: Member) -> dict[str, object]:
-    """What only the member itself can say. If it cannot be read, that is unknown, and not `none` or `no`."""
+    """Return what only the member itself can say. If it cannot be read, that is unknown, and not `none` or `no`."""
     facts: dict[str, object] = {
         "copies from": member.sync_source or "none",
         "sees as Primary": member.believes_primary or "none",
@@ -251,7 +251,7 @@ def _present_host(node: Node) -> Section:
 
 
 def _present_machine(machine: MachineNodes) -> list[Section]:
-    """The host once, then the service of each node."""
+    """Return the facts of a shared machine: those of the host once, then the service of each node."""
     host = sum_up_machine(machine)
     sections = [_collect_facts(host, "host", {"machine": machine.name, **_describe_host(host)})]
     for node in machine.nodes:

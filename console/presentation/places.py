@@ -30,7 +30,7 @@ ACCESS_DETECTORS = {
     "names 1 member": detect_single_members,
     "lacks a path": detect_broken_paths,
 }
-"""What is wrong with a server's access to the database; the worst last."""
+"""The faults of a server's access to the database, each with its detector; the worst last."""
 
 
 class PlacedNode(NamedTuple):
@@ -38,7 +38,7 @@ class PlacedNode(NamedTuple):
 
     name: str
     status: Status
-    """Without a label if there is nothing to say."""
+    """What is worth knowing; it has no label if there is nothing to say."""
 
 
 class Place(NamedTuple):
@@ -50,7 +50,7 @@ class Place(NamedTuple):
 
 
 def list_places(snapshot: Snapshot) -> list[Place]:
-    """By name; last, the nodes without a failure domain."""
+    """Return the places in the order of their names, with the nodes without a failure domain last."""
     places: dict[tuple[str, str], Place] = {}
     for tier, node, status in _list_nodes(snapshot):
         machine = find_shared_machine(snapshot.nodes, node.name)

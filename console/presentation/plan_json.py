@@ -14,7 +14,7 @@ from console.presentation.status_json import round_number
 
 
 def plan_to_json(plan: Plan) -> dict[str, Any]:
-    """`plan --json`."""
+    """Return the document that `plan --json` prints."""
     node = plan.new_node
     return {
         "title": plan.title,

@@ -8,18 +8,18 @@ from console.cluster.fault_tolerance.impact import Impact, SafetyGrade
 from console.presentation.rows import Row, Section, Status, StatusLevel, Verbatim, make_note_row
 
 SEVERITY_BY_CHECK_RESULT = {"failed": StatusLevel.FAILED, "warning": StatusLevel.WARNING, "ok": StatusLevel.OK}
-"""By `Check.result`, in the order in which checks are shown."""
+"""The severity for each `Check.result`, in the order in which checks are shown."""
 SEVERITY_BY_SAFETY_GRADE = {
     SafetyGrade.SAFE: StatusLevel.OK,
     SafetyGrade.DEGRADED: StatusLevel.WARNING,
     SafetyGrade.UNSAFE: StatusLevel.FAILED,
 }
 WARNING_STATUS = Status("warning", StatusLevel.WARNING)
-"""A safe plan with a check that warns. Unlike CAUTION, this grade asks for no typed name."""
+"""The status of a safe plan with a check that warns. Unlike CAUTION, this grade asks for no typed name."""
 
 
 def present_impact(impact: Impact, *, has_warnings: bool, is_for_people: bool = True) -> Row:
-    """The grade and its reason; with a failed check it is never called safe."""
+    """Return the grade with its reason. A plan with a check that warns is never called safe."""
     if has_warnings and impact.grade is SafetyGrade.SAFE:
         return Row("impact", impact.summary, WARNING_STATUS)
     label = impact.grade.word if is_for_people else impact.grade.value
@@ -27,7 +27,7 @@ def present_impact(impact: Impact, *, has_warnings: bool, is_for_people: bool = 
 
 
 def present_result(plan: Plan, *, is_for_people: bool = False) -> Row:
-    """Refused, no change needed, or the impact; by default with the names that scripts read."""
+    """Return the result of a plan: refused, no change needed, or its grade; by default as scripts read it."""
     if plan.blocking_checks:
         return Row("result", plan.blocking_checks[0].describe(), Status("refused", StatusLevel.FAILED))
     if not plan.steps:
@@ -52,14 +52,14 @@ def describe_risk(required: RequiredConfirmation) -> str:
 
 
 def describe_missing_value(settings: CurrentParameterValues) -> str:
-    """What to enter while a form changes nothing; empty if its action needs no value."""
+    """Say what to enter in a form whose plan changes nothing yet; empty if its action needs no value."""
     *first, last = [name for name, setting in settings.items() if not setting.is_optional] or [""]
     names = f"{', '.join(first)} or {last}" if first else last
     return f"Nothing to change yet: enter a new value for {names}." if names else ""
 
 
 def format_form_title(plan: Plan, missing_value_hint: str) -> str:
-    """Without a value while the plan changes nothing."""
+    """Return the title of a plan, or only its action and target while the form still lacks a value."""
     return plan.title if plan.steps or not missing_value_hint else f"{plan.action.capitalize()} {plan.target}"
 
 
@@ -69,7 +69,10 @@ def present_notes(plan: Plan) -> list[Row]:
 
 
 def present_check(check: Check, *, is_brief: bool = False) -> Row:
-    """Its result, with the value that was found; if it `is_brief`, the expected one only after a failure."""
+    """Return the result of a check with the value that was found.
+
+    A brief row has the expected one only after a failure.
+    """
     text = f"{check.name}: {check.actual}" if is_brief and check.ok else check.describe()
     return Row("", text, Status(check.result, SEVERITY_BY_CHECK_RESULT[check.result]))
 
@@ -93,7 +96,7 @@ def present_plan(plan: Plan, *, is_brief: bool = False) -> tuple[Section, ...]:
 
 
 def present_changed_lines(plan: Plan) -> list[Row]:
-    """The masked difference that it makes to a file."""
+    """Return the lines that a plan changes in a file, with secrets masked."""
     return [
         Row("", Verbatim(line), Status(severity=StatusLevel.PLAIN if line.startswith("+") else StatusLevel.QUIET))
         for line in plan.changed_lines
@@ -111,7 +114,10 @@ def present_new_node(plan: Plan) -> list[Section]:
 
 
 def describe_rollback(step: Step) -> str:
-    """What its rollback does, or why it has none; plans of earlier versions only say what holds afterwards."""
+    """Say what the rollback of a step does, or why it has none.
+
+    Plans of earlier versions only say what holds afterwards.
+    """
     return step.undo_note or (step.undo_proof.description if step.undo_proof else "")
 
 

@@ -8,7 +8,7 @@ from console.presentation.lines import Line, Span, wrap
 from console.presentation.rows import StatusLevel
 
 SHELL_INDENT = Span("    ")
-"""It marks a line for a shell, which must be shown unchanged."""
+"""The indent that marks a line for a shell, which must be shown unchanged."""
 
 
 def present_preparation(preparation: Preparation, width: int) -> Iterator[Line]:
@@ -24,7 +24,10 @@ def list_instructions(plan: Plan) -> list[Instruction]:
 
 
 def format_lines_to_copy(plan: Plan) -> str:
-    """The longest block of a refused plan. Blocks are not joined, because they are for different machines."""
+    """Return the longest block of shell lines in a refused plan.
+
+    Blocks are not joined, because they are for different machines.
+    """
     blocks = (
         [instruction.lines for instruction in list_instructions(plan) if instruction.lines]
         if plan.blocking_checks

@@ -27,7 +27,7 @@ STATE_BY_EVENT_KIND = {
     EventKind.UNDONE: "rolled back",
     EventKind.UNKNOWN: "unknown",
 }
-"""Shown in place of the time of a step."""
+"""The words that are shown in place of the time of a step."""
 LABEL_BY_OUTCOME = {
     Outcome.DONE: Span("● ", StatusLevel.OK),
     Outcome.REFUSED: Span("■ REFUSED  ", StatusLevel.FAILED),
@@ -76,7 +76,7 @@ def _present_bar(run: Run, width: int, now: datetime) -> Line:
 
 
 def _present_outcome(run: Run, outcome: Outcome, width: int) -> list[Line]:
-    """`Done in 48 s. None of 11420 requests failed; writes paused for 200 ms.`"""
+    """Return how a run ended: `Done in 48 s. None of 11420 requests failed; writes paused for 200 ms.`"""
     last = run.events[-1]
     text = last.message.removeprefix(f"{run.plan.title}: ")
     if outcome is Outcome.DONE:
@@ -116,7 +116,10 @@ def _present_step(
 
 
 def _list_messages(step: Step, events: Sequence[Event], *, has_ended: bool) -> list[str]:
-    """What the mark of a step does not say. The reason for a failure moves to the outcome, when there is one."""
+    """Return the messages to show below a step, which say more than its mark.
+
+    The reason for a failure moves to the outcome of the run, once there is one.
+    """
     last = events[-1]
     if failures := [event.message for event in events if event.kind is EventKind.FAILED]:
         has_only_progress = step.timeout_choices or step.proof.waits_for_command

@@ -24,7 +24,7 @@ LEVEL_BY_RESULT = {
 
 
 def summarize_readiness(readiness: Readiness) -> Status:
-    """An accepted risk is still named here; it only does not raise the severity."""
+    """Return the readiness of the site in one status. An accepted risk is named, but does not raise the severity."""
     rows = readiness.rows
     counts = {
         ("failure", "would not be survived"): sum(row.prediction.is_survived is False for row in rows),
@@ -46,7 +46,10 @@ def describe_counts(readiness: Readiness) -> str:
 
 
 def summarize_failure(row: ReadinessRow, *, has_date: bool = True) -> Status:
-    """What clients would get; of several pauses, the longest. It is green only if all tests of the row were made."""
+    """Return what clients would get if this row failed, with the longest pause.
+
+    The status is green only if all tests of the row were made.
+    """
     takeover, *others = row.failure_tests
     longest = max(row.pauses, key=lambda pause: pause.duration_s, default=None)
     if not row.prediction.is_survived:
@@ -60,7 +63,7 @@ def summarize_failure(row: ReadinessRow, *, has_date: bool = True) -> Status:
 
 
 def summarize_reboot(row: ReadinessRow) -> Status:
-    """Without a label for a failure domain."""
+    """Return whether a machine would start after a reboot. For a failure domain, the status has no label."""
     tests = row.reboot_tests
     if not (tests or row.is_simulated):
         return Status()
@@ -103,7 +106,7 @@ def present_drills(row: ReadinessRow) -> list[Row]:
 
 
 def present_test(test: ReadinessTest, row_name: str) -> Row:
-    """A fault has its code, and its subject unless that is the row."""
+    """Return the row of one test. A fault has its code, and the subject is named unless it is `row_name`."""
     is_named = test.subject == row_name or test.detail.startswith(f"{test.subject} ")
     subject = "" if is_named else f"{test.subject}: "
     age = "" if test.age_s is None else f" ({format_rounded_duration(round(test.age_s))} ago)"
@@ -118,7 +121,7 @@ def present_test(test: ReadinessTest, row_name: str) -> Row:
 
 
 def present_accepted_risks(snapshot: Snapshot) -> list[Row]:
-    """All of the cluster file, also those for findings that are no test of readiness."""
+    """Return a row for each accepted risk in the cluster file, also for findings that are no test of readiness."""
     return [
         Row(
             f"{risk.code} of {risk.subject}",

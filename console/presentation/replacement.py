@@ -1,4 +1,4 @@
-"""A replacement: its next step, and the list of all steps."""
+"""The lines that show the replacement of a machine: its next step, and the list of all steps."""
 
 from collections.abc import Iterator
 
@@ -46,7 +46,7 @@ def present_steps(progress: ReplacementProgress, width: int) -> Iterator[Line]:
 
 
 def describe_enter(progress: ReplacementProgress) -> str:
-    """What the operator does now."""
+    """Say what the operator has to do now, and what Enter will do."""
     step = progress.next_step
     if step is None:
         return "Press Enter to close."

@@ -1,4 +1,4 @@
-"""Who copies from whom, beside rows that keep their order.
+"""Draws which member copies from which, beside the rows of the members, without changing their order.
 
 While all members copy from one source, a line leads from it to each of them. Lines from several sources would cross, so
 each member then has the name of its source instead. Both forms have the same width, so that no column moves.
@@ -12,10 +12,10 @@ from rich.cells import cell_len, set_cell_size
 from console.cluster.snapshot import Member, ReplicaSet
 
 MAX_LABEL_WIDTH = 8
-"""A longer name of a source is shortened to the words in which it differs from the others."""
+"""The longest name of a source. A longer one is shortened to the words in which it differs from the others."""
 SOURCE_MARK = "◄"
 JUNCTIONS = {(False, True): "╭", (True, True): "├", (True, False): "╰"}
-"""By whether the line leads up, and whether it leads down."""
+"""The character for a row, by whether the line leads up, and whether it leads down."""
 
 
 def draw_replication_tree(replica_set: ReplicaSet) -> dict[str, str]:
@@ -46,7 +46,7 @@ def _is_copying(member: Member) -> bool:
 
 
 def _draw_lines(names: Sequence[str], sources: Mapping[str, str], width: int) -> dict[str, str]:
-    """The line passes the members that are not copying."""
+    """Draw the line from the one source to the members that copy. It runs past the members that do not."""
     rows = [row for row, name in enumerate(names) if name in sources or name in sources.values()]
     if not rows:
         return {}
@@ -58,7 +58,10 @@ def _draw_lines(names: Sequence[str], sources: Mapping[str, str], width: int) ->
 
 
 def _shorten_names(names: Sequence[str]) -> dict[str, str]:
-    """`mongo-replica-a` becomes `…a` beside `mongo-replica-b`. Names that would then be equal stay whole."""
+    """Shorten long names: `mongo-replica-a` becomes `…a` beside `mongo-replica-b`.
+
+    All stay whole if some would then be equal.
+    """
     whole = {name: name for name in names}
     if all(cell_len(name) <= MAX_LABEL_WIDTH for name in names):
         return whole

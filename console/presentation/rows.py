@@ -43,7 +43,7 @@ def make_labelled_rows(values: Mapping[str, object]) -> list[Row]:
 
 
 def format_value(value: object) -> str:
-    """`yes`, `no`, `unknown`, `db1, db2`, `none`, or the text of the value."""
+    """Return a value as people read it: `yes`, `no`, `unknown`, `db1, db2`, `none`, or its own text."""
     if isinstance(value, list | tuple):
         return ", ".join(map(format_value, value)) or "none"
     if isinstance(value, bool):

@@ -39,7 +39,7 @@ DRY_RUN_STATUS = {
     "refused": Status("refused", StatusLevel.FAILED),
     "not reached": Status("not reached", StatusLevel.QUIET),
 }
-"""By the predicted result of a stage."""
+"""The status for each predicted result of a stage."""
 EVENT_SENTENCES = {
     "done": "",
     "skipped": "Skipped: {}",
@@ -47,19 +47,19 @@ EVENT_SENTENCES = {
     "changed": "Changed meanwhile: {}",
     "continued": "Continued",
 }
-"""By the kind of an event; the messages of the other kinds are complete."""
+"""The sentence around the message of an event, by its kind. The messages of the other kinds are complete."""
 CLAUSE_BY_CONDITION = {
     "one primary": "there is one Primary",
     "no primary": "there is no Primary",
     "nothing critical": "there are no critical findings",
 }
-"""The names of the other conditions are clauses already."""
+"""A clause for each condition whose name is not one already."""
 MACHINE_WORDS = {TARGET_PARAMETER: "the machine", NODES_PARAMETER: "server, load balancer and member"}
-"""For the stages of an `each machine`, while they are shown for all machines together."""
+"""What stands for the parameters in the stages of `each machine`, while they are shown for all machines together."""
 
 
 def present_purpose(runbook: Runbook) -> list[Row]:
-    """Its purpose, when to use it and when not, and what it does not do."""
+    """Return the purpose of a runbook, when to use it and when not, and what it does not do."""
     return [Row("", runbook.table.purpose, details=present_limits(runbook))]
 
 
@@ -136,7 +136,7 @@ def describe_stage(stage: StageTable) -> str:
 
 
 def _format_words(words: Sequence[str] | str) -> str:
-    """As a shell would need them, but a name in braces alone is no reason for quotes."""
+    """Join the words of a command, quoted as for a shell. A placeholder in braces is no reason for quotes."""
     if isinstance(words, str):
         return words
     bare = (PLACEHOLDER_PATTERN.sub("x", word) for word in words)
@@ -146,7 +146,7 @@ def _format_words(words: Sequence[str] | str) -> str:
 
 
 def describe_position(progress: RunbookProgress, task: StageTask) -> str:
-    """`Stage 4 of 6: stop app2`."""
+    """Return a text such as `Stage 4 of 6: stop app2`."""
     key = get_rolled_back_key(task.key)
     number = key.partition("/")[0]
     if key != task.key:
@@ -213,7 +213,7 @@ def _describe_with_name(stage: StageTable, values: Mapping[str, ParameterValue])
 
 
 def _fill_in(text: str, values: Mapping[str, ParameterValue]) -> str:
-    """A parameter without a value is written in capitals, as in the help of a command."""
+    """Fill the parameters into a text. One without a value is written in capitals, as in the help of a command."""
     return fill_placeholders(text, {name: values.get(name, name.upper()) for name in PLACEHOLDER_PATTERN.findall(text)})
 
 

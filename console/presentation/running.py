@@ -8,7 +8,7 @@ from console.presentation.rows import Row, Status, StatusLevel, make_labelled_ro
 
 
 def present_operation(operation: RunningOperation) -> Row:
-    """Its ID and a summary, with the other facts as details."""
+    """Return the ID and a summary of an operation, with the other facts as details."""
     client = (operation.client, operation.application, operation.user and f"user {operation.user}")
     facts = {
         "client": ", ".join(filter(None, client)),

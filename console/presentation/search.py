@@ -50,10 +50,10 @@ SYNONYMS = {
     "renew-site-certificate": "tls ssl https",
     "add-capacity": "scale out",
 }
-"""By the name of a view, a command, an action or a bundled runbook."""
+"""Other words under which something is found, by the name of a view, a command, an action or a bundled runbook."""
 IGNORED_WORDS = frozenset({"a", "an", "the", "of", "to", "how", "do", "i", "my", "more"})
 MIN_STEM_LENGTH = 5
-"""A word of this length also matches a query that continues it: `drain` matches `draining`."""
+"""The length from which a word also matches a query that continues it: `drain` matches `draining`."""
 
 
 class Entry(NamedTuple):
@@ -66,7 +66,7 @@ class Entry(NamedTuple):
     command: str = ""
     """The typed command or the id of the command that it runs, if that is not its name."""
     verb: str = ""
-    """Of the entries with one verb, only the first match is listed until the verb has been typed."""
+    """The verb that it shares with other entries. Until that is typed, only the first match among them is listed."""
 
 
 def find_entries(query: str, entries: Sequence[Entry]) -> list[Entry]:
@@ -81,7 +81,7 @@ def find_entries(query: str, entries: Sequence[Entry]) -> list[Entry]:
 
 
 def _find_views_about_node(query: str, entries: Sequence[Entry]) -> list[Entry]:
-    """A view answers a question for all nodes: `who changed app3` finds what `who changed` finds."""
+    """Search the views again without the node names: `who changed app3` finds what `who changed` finds."""
     nodes = {entry.name.lower() for entry in entries if entry.tag == "node"}
     words = [word for word in query.lower().split() if word.rstrip("?") not in nodes]
     if len(words) == len(query.split()):
@@ -104,7 +104,7 @@ def list_page_entries(snapshot: Snapshot) -> Iterator[Entry]:
 
 
 def _list_nodes(snapshot: Snapshot) -> list[tuple[str, str]]:
-    """Name and role, the members first."""
+    """Return the name and role of each node, the members first."""
     return [
         *((member.name, "member of the replica set") for member in snapshot.replica_set.members),
         *((server.name, "application server") for server in snapshot.app_servers),
@@ -119,7 +119,10 @@ def list_fault_entries(snapshot: Snapshot, faults: Mapping[str, object]) -> Iter
 
 
 def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) -> Iterator[Entry]:
-    """For each action its likely target first: one that it repairs, else the selected one."""
+    """Yield an entry for each action and target, and for each machine that can be replaced.
+
+    The likely target of an action comes first: one that it repairs, else the selected one.
+    """
     for action in ACTIONS:
         targets = action.list_targets(snapshot)
         likely = {name: (action.would_repair_target(snapshot, name), name in (selected or ())) for name in targets}
@@ -136,7 +139,7 @@ def list_action_entries(snapshot: Snapshot, selected: tuple[str, str] | None) ->
 
 
 def list_incident_entries(incidents: Iterable[Incident], now: datetime) -> Iterator[Entry]:
-    """The newest first."""
+    """Yield an entry for the report of each incident, the newest first."""
     for incident in sorted((one for one in incidents if one.is_failure), key=lambda one: one.started_at, reverse=True):
         name = f"{format_time(incident.started_at, 'minutes', now, zone=False)} {incident.cause.text}"
         yield Entry(name, f"Show the report: {incident.summary}", "incident", f"report {incident.id}")
@@ -149,9 +152,10 @@ def list_runbook_entries(config_dir: Path) -> Iterator[Entry]:
 
 
 def rank_match(query: str, name: str, description: str, subject: str = "") -> int | None:
-    """0 for the exact name or subject, 1 for its words and synonyms, 2 for its description.
+    """Return how well a query matches, or None unless every word does.
 
-    None unless every word matches. The synonyms are those of the subject, by default those of the name.
+    The rank is 0 for the exact name or subject, 1 for its words and synonyms, and 2 for its description. The synonyms
+    are those of the subject, by default those of the name.
     """
     if split_words(query) in (split_words(name), split_words(subject or name)):
         return 0
@@ -167,7 +171,7 @@ def rank_match(query: str, name: str, description: str, subject: str = "") -> in
 
 @lru_cache(maxsize=8192)
 def split_words(text: str) -> tuple[str, ...]:
-    """In lower case; a time of day or an IP address is one word."""
+    """Return the words of a text in lower case. A time of day or an IP address is one word."""
     return tuple(re.findall(r"\d+(?:[:.]\d+)+|\w+", text.lower()))
 
 

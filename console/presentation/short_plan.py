@@ -28,7 +28,7 @@ NO_ROLLBACK_REMARK = Span("cannot be rolled back", StatusLevel.WARNING)
 
 
 def present_short_plan(plan: Plan, width: int, details_hint: str = "") -> list[Line]:
-    """`details_hint` says how to see everything."""
+    """Return the lines of the short form. `details_hint` says how to see everything."""
     blocks = (
         [*_present_decision(plan, width), *_present_new_node(plan, width)],
         [line for number, step in enumerate(plan.steps, 1) for line in _present_step(plan, number, step, width)],
@@ -43,7 +43,7 @@ def describe_step(step: Step) -> str:
 
 
 def is_shown_as_sentence(note: str) -> bool:
-    """False for a note that is only among the details, or among the figures of the impact."""
+    """Whether the short form has this note as a sentence, and not only among the details or the figures."""
     return not isinstance(note, Abridged) or (bool(note.short) and not note.label)
 
 
@@ -67,7 +67,7 @@ def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
 
 
 def describe_reserves(impact: Impact) -> str:
-    """Its summary, without the figures that have their own line. Each reserve names its tier."""
+    """Return the summary of an impact, without the figures that have their own line. Each reserve names its tier."""
     after = impact.after
     summary = abridge(impact.summary)
     if after.can_write:
@@ -94,7 +94,10 @@ def _describe_reserve(count: int, noun: str) -> str:
 
 
 def _list_reasons_for_grade(plan: Plan) -> Iterator[str]:
-    """What else was considered, if the load or a failure domain makes it degraded although a node can be lost."""
+    """Yield what else was considered, if the load or a failure domain makes a plan degraded.
+
+    Nothing is needed if the summary explains the grade: the last reserve is lost, or a load balancer cannot be reached.
+    """
     impact = plan.impact
     if impact.grade is not SafetyGrade.DEGRADED:
         return
@@ -106,7 +109,7 @@ def _list_reasons_for_grade(plan: Plan) -> Iterator[str]:
 
 
 def _join_figures(figures: list[tuple[str, str]], width: int) -> list[Line]:
-    """As many in one line as fit."""
+    """Lay out the figures, as many in one line as fit."""
     lines: list[Line] = []
     for label, change in figures:
         figure = (Span(f"{label} ", StatusLevel.QUIET), Span(change))
@@ -142,7 +145,7 @@ def _present_new_node(plan: Plan, width: int) -> Iterator[Line]:
 
 
 def _present_changed_line(row: Row, width: int) -> list[Line]:
-    """Cut into pieces, because `wrap` would take backticks for marks."""
+    """Cut a line of a file into pieces that fit. `wrap` would take its backticks for marks."""
     length = max(MIN_TEXT_WIDTH, min(width, MAX_WIDTH) - len(INDENT.text))
     pieces = (row.value[start : start + length] for start in range(0, len(row.value), length))
     return [(INDENT, Span(piece, row.status.severity)) for piece in pieces]

@@ -35,7 +35,7 @@ STATUS_LEVEL_BY_SUCCESS = {True: StatusLevel.OK, False: StatusLevel.FAILED, None
 
 
 def describe_special_purpose(member: Member) -> str:
-    """`hidden`, `delayed 2 h` or both; empty for a member that clients can use as usual."""
+    """Return `hidden`, `delayed 2 h` or both; empty for a member that clients can use as usual."""
     delay = f"delayed {format_duration(member.delay_s)}" if member.delay_s else ""
     return ", ".join(filter(None, ("hidden" if member.hidden else "", delay)))
 
@@ -57,12 +57,15 @@ def classify_pool_member(admin: Admin, check: Health) -> StatusLevel:
 
 
 def get_shown_check(entry: PoolMember) -> Health:
-    """Where the load balancer can give no result, none is missing: the server's own health is shown beside it."""
+    """Return the result of the load balancer's check to show for a server.
+
+    Where the load balancer can give no result, this is UP and not UNKNOWN: the server's own health is shown beside it.
+    """
     return entry.check if entry.can_be_checked and not entry.is_assumed else Health.UP
 
 
 def present_balancer_health(balancer: Balancer) -> Status:
-    """One that is not managed is never called up, because nothing has read it."""
+    """Return the health of a load balancer. One that is not managed is never called up, because nothing has read it."""
     is_assumed = not balancer.is_managed and balancer.health is Health.UP
     return UNMANAGED_STATUS if is_assumed else STATUS_BY_HEALTH[balancer.health]
 
@@ -107,5 +110,5 @@ def present_availability(service: ServiceAvailability) -> list[Row]:
 
 
 def format_age(age_s: float | None) -> str:
-    """When something was last read."""
+    """Say when something was last read: `0.3 s ago`, or `never`."""
     return format_number(age_s, "{:.1f} s ago", "never")

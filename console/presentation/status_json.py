@@ -26,7 +26,7 @@ from console.presentation.evidence import evidence_to_json
 
 
 def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
-    """`status --json`."""
+    """Return the document that `status --json` prints."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
     return {
@@ -57,7 +57,7 @@ def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
 
 
 def availability_to_json(snapshot: Snapshot) -> dict[str, Any]:
-    """The verdict and both answers, as `status`, `check` and `fleet` print them."""
+    """Return the verdict, and whether requests and writes succeed, as `status`, `check` and `fleet` print them."""
     answers = {name: _answer_to_json(answer) for name, answer in snapshot.availability.by_name.items()}
     verdict = assess_cluster(snapshot)
     return {"verdict": str(verdict.condition), "switching_primary": bool(verdict.switch_label), "service": answers}
@@ -271,5 +271,5 @@ def _hold_to_json(hold: Hold) -> dict[str, Any]:
 
 
 def round_number(value: float | None) -> float | None:
-    """Three decimal places, as in all documents."""
+    """Round to three decimal places, as in all JSON documents."""
     return None if value is None else round(value, 3)

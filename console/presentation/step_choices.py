@@ -12,4 +12,7 @@ CONFIRM_QUESTIONS = {
     "cut-off": ("Step down now? The writes that still run are cut off.", "Step down"),
     "undo": ("Roll back this change now?", "Roll back"),
 }
-"""The choices that are confirmed, because text that is typed on the screen would choose them too; with the button."""
+"""The question and the button for each choice that must be confirmed.
+
+Without a confirmation, text that is typed on the screen by mistake would choose them.
+"""

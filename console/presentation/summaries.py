@@ -33,14 +33,14 @@ LEVEL_BY_CONDITION = {
 
 
 def summarize_verdict(verdict: Verdict) -> Status:
-    """An orderly handover is a change, and no fault."""
+    """Return the verdict as a status. An orderly handover of the Primary is shown as a change, and not as a fault."""
     return Status(
         verdict.label, StatusLevel.CHANGING if verdict.switch_label else LEVEL_BY_CONDITION[verdict.condition]
     )
 
 
 def summarize_service(service: ServiceAvailability, *, figures: bool) -> list[Phrase]:
-    """`requests ok 238/s` and `writes fail`."""
+    """Return a phrase each for requests and writes, such as `requests ok 238/s` and `writes fail`."""
     if service.requests.state == service.writes.state == SuccessState.NOT_MEASURED:
         return [_summarize_answer("requests and writes", service.requests, figures=False)]
     requests, writes = (_summarize_answer(name, answer, figures=figures) for name, answer in service.by_name.items())
@@ -55,7 +55,7 @@ def may_client_writes_fail(service: ServiceAvailability) -> bool:
 
 
 def list_tolerance_texts(limit: FaultTolerance) -> list[str]:
-    """`can lose 1 balancer, 2 servers, 1 member`, then shorter forms; or the machines, if they have several roles.
+    """Return `can lose 1 balancer, 2 servers, 1 member` and shorter forms; or the machines, if they have several roles.
 
     The shorter forms have the tiers without a condition, and only the weakest tier.
     """
@@ -85,7 +85,7 @@ def count_seen_hosts(nodes: Sequence[Node]) -> Phrase:
 
 
 def count_balancers(balancers: Sequence[Balancer]) -> Phrase:
-    """One that runs, but lets no client in, does not count as up."""
+    """Count the load balancers that are up. One that runs, but lets no client in, does not count."""
     up_count = sum(balancer.health is Health.UP and balancer.accepts_clients for balancer in balancers)
     some_unknown = any(balancer.health is Health.UNKNOWN for balancer in balancers)
     return _summarize_ratio(up_count, len(balancers), "up", some_unknown)
@@ -101,7 +101,7 @@ def count_votes(replica_set: ReplicaSet) -> Phrase:
 
 
 def _summarize_ratio(good: int, total: int, label: str, some_unknown: bool) -> Phrase:
-    """`2 of 3 up`; empty when there are none."""
+    """Return a phrase such as `2 of 3 up`; it is empty if the total is 0."""
     if not total:
         return Phrase("")
     text = f"{good} of {total} {label}"
@@ -113,7 +113,7 @@ def _summarize_ratio(good: int, total: int, label: str, some_unknown: bool) -> P
 
 
 def _summarize_answer(name: str, answer: Availability, *, figures: bool) -> Phrase:
-    """`requests ok 238/s`, `66 % of requests fail`, `requests wait, 1 failed`."""
+    """Return a phrase such as `requests ok 238/s`, `66 % of requests fail` or `requests wait, 1 failed`."""
     outcome = "wait" if answer.is_waiting else "fail"
     if name == "requests" and answer.is_waiting and answer.traffic.failed:
         outcome += f", {answer.traffic.failed} failed"

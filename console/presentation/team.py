@@ -1,4 +1,4 @@
-"""A takeover, as the operator reads it before confirming."""
+"""The takeover of a colleague's unfinished work, as the operator reads it before confirming."""
 
 from console.base.values.times import format_time
 from console.change.takeover.review import ReplannedRun, TakeoverReview

@@ -87,7 +87,7 @@ PHRASE_BY_FAILOVER_ROLE = {
     "fault": Phrase("▲ IP", StatusLevel.WARNING),
     "unknown": Phrase("? IP", StatusLevel.UNKNOWN),
 }
-"""It holds the virtual address, could not take it, or that is unknown."""
+"""The mark of a load balancer that holds the virtual address, could not take it, or for which that is unknown."""
 
 
 class ShortForm(NamedTuple):
@@ -117,7 +117,7 @@ class TierTable(NamedTuple):
     noun: str
     nodes: Sequence[Any]
     spares: Sequence[Any]
-    """Only the dashboard lists them."""
+    """The spare nodes, which only the dashboard lists."""
     columns: Sequence[TierColumn]
     get_label: Callable[[Any], str] = attrgetter("name")
     """What is shown as the name of a row."""
@@ -127,9 +127,10 @@ AGE_COLUMN = TierColumn(long=LongForm("seen", lambda node: format_age(node.age_s
 
 
 def present_disk_usage(snapshot: Snapshot, node: Node) -> Usage:
-    """Unknown while the disk of a member's data cannot be measured: the root disk would pass for it.
+    """Return the disk usage of a node. It is unknown while a member's data disk cannot be measured.
 
-    A root disk that is nearly full is still shown, because it may be why the member is down.
+    The root disk would otherwise pass for the data disk. One that is nearly full is still shown, because it may be why
+    the member is down.
     """
     usage = _get_disk_usage(node)
     member = snapshot.find_member(node.name)
@@ -138,7 +139,7 @@ def present_disk_usage(snapshot: Snapshot, node: Node) -> Usage:
 
 
 def _get_disk_usage(node: Node) -> Usage:
-    """A disk without inodes is full, however much space it has."""
+    """Return the usage of space, or that of inodes if only they run out: such a disk is full despite its free space."""
     if (disk := node.data_disk) and disk.lacks_inodes and not disk.lacks_space:
         return Usage(disk.inodes - disk.free_inodes, disk.inodes)
     return Usage(node.disk_used_bytes, node.disk_bytes)
@@ -272,7 +273,10 @@ def present_hosts(snapshot: Snapshot, *, joins_lab: bool = True) -> TierTable:
 
 
 def _join_lab_hosts(nodes: Sequence[Node]) -> list[Node]:
-    """A host that gives no answer keeps its own row, so that the others do not hide it."""
+    """Join the hosts of a lab into one row.
+
+    One that gives no answer keeps its own, so that the others do not hide it.
+    """
     silent = {node.name: node for node in nodes if node.health is not Health.UP and not is_not_read_yet(node)}
     others = tuple(node for node in nodes if node.name not in silent)
     joined = [sum_up_machine(MachineNodes(LAB_MACHINE_NAME, others))] if others else []
@@ -353,7 +357,7 @@ def present_server_state(admin: Admin, check: Health) -> Phrase:
 
 
 def present_balancer_state(balancer: Balancer) -> Status:
-    """Its health, or why it takes no clients."""
+    """Return the health of a load balancer, or why it takes no clients."""
     if not balancer.is_managed:
         return present_balancer_health(balancer)
     blocked = next((frontend for frontend in balancer.facts.frontends if frontend.is_blocking_clients), None)
@@ -374,14 +378,14 @@ def is_stale(node: ObservedNode) -> bool:
 
 
 def _present_old_data(node: ObservedNode) -> Status | None:
-    """A node is not shown as up from data that is old."""
+    """Return the age as the status of a node that is up by old data only; None for any other node."""
     if node.health is Health.UP and node.age_s is not None and is_stale(node):
         return Status(f"{format_rounded_duration(node.age_s)} old", StatusLevel.UNKNOWN)
     return None
 
 
 def _present_health(node: AppServer | Balancer) -> Status:
-    """The column is too narrow for the age of old data."""
+    """Return the health of a node, or `stale` for old data: the column is too narrow for the age."""
     return Status("stale", StatusLevel.UNKNOWN) if _present_old_data(node) else STATUS_BY_HEALTH[node.health]
 
 
@@ -443,7 +447,7 @@ def _present_sessions(server: AppServer) -> Phrase:
 
 
 def _present_errors(server: AppServer) -> Phrase:
-    """The share of its answers that are errors; a single one is not rounded to 0."""
+    """Return the share of a server's answers that are errors. A single one is not rounded to 0."""
     traffic = add_up([entry.traffic for entry in server.known_pool_entries if entry.traffic])
     if not traffic.failed:
         return Phrase("0 %", StatusLevel.QUIET) if traffic.answered else NO_VALUE
@@ -483,7 +487,10 @@ def _unless_spare(title: str, read: Callable[[Member], TableValue]) -> ShortForm
 
 
 def _present_state_and_purpose(member: Member | SpareMember) -> Status:
-    """The column has room for one more word, and a delay explains more: such a member is usually hidden too."""
+    """Return the state of a member, followed by `delayed` or `hidden`.
+
+    The column has room for one more word, and a delay explains more: such a member is usually hidden too.
+    """
     status = present_member_state(member)
     if isinstance(member, SpareMember) or not (member.hidden or member.delay_s):
         return status
@@ -502,7 +509,7 @@ def _present_member_vote(is_known: bool, member: Member) -> Phrase:
 
 
 def _present_memory_limit(snapshot: Snapshot, member: Member) -> Phrase:
-    """The memory that it may use: its own limit, or else that of its host."""
+    """Return the memory that a member may use: its own limit, or else that of its host."""
     node = snapshot.find_node(member.name)
     if node is None or (node.has_size_config and not node.size):
         return NO_VALUE

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 MAX_LOGIN_ATTEMPTS = 5
-"""Wrong passwords, from all clients together, until logins are blocked for LOCKOUT_DURATION_S."""
+"""How many wrong passwords, from all clients together, block logins for LOCKOUT_DURATION_S."""
 LOCKOUT_DURATION_S = 60.0
 
 
@@ -19,7 +19,10 @@ class LoginSession:
     """Login method and client address: `link from 127.0.0.1`."""
     last_active_s: float
     key: str = field(default_factory=lambda: secrets.token_urlsafe(32))
-    """The second secret. A browser sends the cookie to every port of a host, but stores this for one port only."""
+    """A second secret beside the cookie.
+
+    A browser sends a cookie to every port of a host, but stores this key for one port only.
+    """
 
     def has_key(self, key: str) -> bool:
         return hmac.compare_digest(key.encode(errors="replace"), self.key.encode())

@@ -6,7 +6,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 TerminalDimension = Annotated[int, Meta(ge=1)]
-"""Columns or lines."""
+"""A number of columns or lines."""
 FontSize = Annotated[int, Meta(ge=6, le=60)]
 
 
@@ -24,13 +24,13 @@ class Input(Struct, tag="stdin", array_like=True):
 
 
 class Resize(Struct, tag="resize", array_like=True):
-    """`["resize", {"width": 80, "height": 24}]`."""
+    """A new size of the terminal: `["resize", {"width": 80, "height": 24}]`."""
 
     size: TerminalSize
 
 
 class Ping(Struct, tag="ping", array_like=True):
-    """`["ping", "7"]`, which is answered with the same text."""
+    """A test of the connection, such as `["ping", "7"]`, which is answered with the same text."""
 
     text: str
 

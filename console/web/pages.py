@@ -73,7 +73,10 @@ def render_login(message: str, *, form: bool) -> str:
 
 
 def render_login_redirect(session_key: str) -> str:
-    """The page after a login: redirects from this site, because a SameSite=Strict cookie is not sent otherwise."""
+    """Return the page after a login, which redirects to the console.
+
+    The redirect must come from this site, because a SameSite=Strict cookie is not sent otherwise.
+    """
     head = '<meta http-equiv="refresh" content="0; url=/">'
     head += f'<script src="/key.js" data-key="{session_key}"></script>'
     body = '<main><p>Logged in. <a href="/">Continue</a></p></main>'

@@ -54,7 +54,10 @@ class ServerAddress:
 
     @property
     def cookie_name(self) -> str:
-        """Browsers keep one cookie of each name for all ports of a host."""
+        """The name of the session cookie.
+
+        It has the port, because browsers share a cookie among all ports of a host.
+        """
         port = urlsplit(self.public_url).netloc.rpartition(":")[2]
         return f"watchkeeper-{port}" if port.isdecimal() else "watchkeeper"
 
@@ -172,7 +175,7 @@ class WebConsoleServer(Server):
         output_task = self._start_task("sending the screen to a browser", _forward_output(terminal, websocket))
 
         def close_tab(_: object) -> None:
-            """Also after a failure: a frozen screen must not look current."""
+            """Close the connection when the output has ended or failed: a frozen screen must not look current."""
             if not output_task.cancelled():
                 self._start_task("closing the connection to a browser", websocket.close())
 

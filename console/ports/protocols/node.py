@@ -110,7 +110,7 @@ class NodeProcess(Immutable, kw_only=True):
 
     node: str
     pid: int | None = None
-    """As the process reports it, so inside its container; None if it does not answer, or reports none."""
+    """The ID that the process reports, so that inside its container; None if it does not answer, or reports none."""
     program_pattern: str = ""
     """An extended regular expression for the name of its program; it is used together with `pid`."""
     hostname: str = ""

@@ -28,7 +28,7 @@ class ServiceBoot(Protocol):
         """Return the files and folders of the host that it needs."""
 
     async def replace_writing_test(self) -> Verification | None:
-        """If the test of its configuration would create or change a file, return a result without it; else None."""
+        """Return a result in place of the test of its configuration, if that would write a file; else None."""
 
     async def find_restart_reason(self) -> str:
         """Return why a restart is due; empty if none is."""

@@ -88,7 +88,7 @@ class WrittenBalancer(Immutable, kw_only=True):
     paths: tuple[str, ...] = ()
     """The files and directories with which its process was started, if they were found that way."""
     needs_access_logs: bool = False
-    """The load balancer counts no answers, and its plugin has the setting `access_log` for the logs of the servers."""
+    """Whether the load balancer counts no answers, and its plugin can read the servers' logs (`access_log`)."""
     needs_sudo: bool = False
     """Whether its table gets `sudo = true`."""
 

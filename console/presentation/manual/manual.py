@@ -16,7 +16,7 @@ from console.presentation.search import SYNONYMS
 
 CONTENTS = "contents"
 UNSEARCHED_KIND = "development"
-"""Pages for developers are shown only by their names, because they use the words of all others."""
+"""The kind of pages that are found only by their names, because they use the words of all others."""
 MAX_MATCHES = 7
 MAX_MATCHES_PER_PAGE = 2
 MAX_RELATED_TOPICS = 3
@@ -26,7 +26,7 @@ class Manual:
     """All topics of the manual."""
 
     def __init__(self, pages: Mapping[str, str]) -> None:
-        """`pages` has the text of each page, by its path."""
+        """Split the pages into topics. `pages` has the text of each page, by its path."""
         self.topics: dict[str, Topic] = {}
         for path, text in pages.items():
             for topic in split_page(path, text):
@@ -57,7 +57,7 @@ class Manual:
         return replace(topic, text=unfold_tables("\n".join(parts)))
 
     def search(self, query: str) -> dict[Topic, str]:
-        """The best topics, each with an excerpt. Those whose name may have been misspelt come first."""
+        """Return the best topics, each with an excerpt. Topics whose name the query may misspell come first."""
         excerpts = {self.topics[name]: "" for name in self.list_nearest_names(query, MIN_SIMILARITY)}
         for match in search_topics(query, self._searched_topics.values(), self._list_synonyms()):
             same_page = [topic for topic in excerpts if topic.page_name == match.topic.page_name]
@@ -72,7 +72,7 @@ class Manual:
         return get_close_matches(typed.lower(), self._searched_topics, cutoff=min_similarity)
 
     def _list_synonyms(self) -> dict[str, str]:
-        """Those of the page on wording, and those of the finder that are not already in the title of a topic."""
+        """Return the synonyms from the page on wording, and those of the finder for words that name no topic."""
         synonyms = {word: others for word, others in SYNONYMS.items() if word not in self.topics}
         for (_, word), (_, cell) in list_table_rows(self.topics["wording/one-word-for-one-thing"].text):
             single_words = [other for other in cell.split(", ") if other.isalpha()]
@@ -80,7 +80,7 @@ class Manual:
         return synonyms
 
     def _describe_action(self, name: str) -> Iterator[str]:
-        """Its section in the reference, and its options."""
+        """Yield the section of an action in the reference, and its options."""
         for section in self.topics.values():
             if section.page_name == "actions" and name in re.split("[:,] ", section.title):
                 yield section.own_text
@@ -96,7 +96,10 @@ class Manual:
             yield from (f"- [{other.title}]({other.name})" for other in related[:MAX_RELATED_TOPICS])
 
     def _find_guide(self, topic: Topic) -> Topic | None:
-        """Its title must share a word with the topic: "Recover a lost majority" runs `start`, but is not about it."""
+        """Return the guide that runs an action or a runbook most often, if any.
+
+        Its title must share a word with the topic: "Recover a lost majority" runs `start`, but is not about it.
+        """
         command = re.compile(rf"(watchkeeper (runbook )?(run|plan) |`:){re.escape(topic.name)}(?![\w-])")
         words = set(list_search_words(topic.text))
         guides = [
@@ -107,7 +110,11 @@ class Manual:
         return max(guides, key=lambda guide: len(command.findall(guide.own_text)), default=None)
 
     def _list_related(self, topic: Topic) -> Iterator[Topic]:
-        """Topics with it as a keyword, what it names, guides with its words in their title, sections that name it."""
+        """Yield the related topics, the closest first.
+
+        These are the topics that have this one as a keyword, those that it names, guides with its words in their title,
+        and sections that name it.
+        """
         yield from (other for other in self.topics.values() if topic.name in load_keywords().get(other.name, ()))
         named = re.findall(r"`([\w-]+)", topic.text)
         yield from (other for other in self._list_topics(*KIND_BY_TABLE.values()) if other.name in named)

@@ -29,7 +29,10 @@ def _compile(pattern: str) -> re.Pattern[str]:
 
 
 def make_topic_name(link: str) -> str:
-    """`actions/drain` for `reference/actions.md#drain`. It has no `#`, which begins a comment in plain mode."""
+    """Return the topic for a link: `actions/drain` for `reference/actions.md#drain`.
+
+    The name has no `#`, because that begins a comment in plain mode.
+    """
     file, _, anchor = link.partition("#")
     page = PurePosixPath(file).stem.lower().replace("readme", "contents")
     return f"{page}/{anchor}" if anchor else page
@@ -42,7 +45,7 @@ def adapt_page(path: str, text: str) -> str:
 
 
 def _adapt_link(path: str, link: re.Match[str]) -> str:
-    """A link to anything but a page becomes text, because no other program may be started to open it."""
+    """Return a link to a page as a link to its topic. Any other link becomes text: no program may be started for it."""
     if "://" in link["target"]:
         return f"{link['label']} (`{link['target']}`)"
     file, _, anchor = link["target"].partition("#")
@@ -72,7 +75,7 @@ def _split_cells(line: str) -> list[str]:
 
 
 def unfold_tables(text: str) -> str:
-    """Each row becomes a paragraph: columns of sentences fit neither 80 characters nor a screen reader."""
+    """Turn each row of a table into a paragraph: columns of sentences fit neither 80 characters nor a screen reader."""
     return replace_in_prose(TABLE, lambda table: "".join(map(format_row, list_table_rows(table[0]))), text)
 
 

@@ -24,11 +24,11 @@ from console.presentation.search import IGNORED_WORDS, SYNONYMS, split_words
 TITLE_WEIGHT = 6.0
 WEIGHT_BY_KIND = {"how-to": 1.3, "action": 1.3, "runbook": 1.3, "project": 0.5, "docs": 0.5}
 WEIGHT_BY_PAGE = dict.fromkeys(("glossary", "json", "write-a-plugin"), 0.5)
-"""These pages use the words of all others."""
+"""The pages that rank lower, because they use the words of all others."""
 MIN_PREFIX_LENGTH = 5
-"""A word of this length also finds longer ones: `switch` finds `switchover`."""
+"""The length from which a word also finds longer ones: `switch` finds `switchover`."""
 MIN_BEGINNING_LENGTH = 3
-"""`logfile` finds `log`, but `isolate` does not find `is`."""
+"""The shortest word that is found as the beginning of a typed one: `logfile` finds `log`, `isolate` not `is`."""
 MIN_SIMILARITY = 0.8
 """A word counts as misspelt from this similarity on, which two swapped letters of five still have."""
 FILLER_WORDS = split_words(
@@ -36,7 +36,7 @@ FILLER_WORDS = split_words(
     "have if in into it its just me my need needed of on or our please should so some something that there this us "
     "want was we were what when where which why will with would you your"
 )
-"""A question has them, and they are rare enough in titles to decide the ranking by chance."""
+"""Words of a question that are ignored. They are rare enough in titles to decide the ranking by chance."""
 EXCERPT_WORDS = 14
 CREATE_INDEX = "CREATE VIRTUAL TABLE topics USING fts5(title, text, name UNINDEXED, tokenize=porter)"
 SELECT_NAMES = "SELECT name FROM topics WHERE topics MATCH ?"
@@ -59,7 +59,7 @@ def list_search_words(text: str) -> list[str]:
 
 
 def search_topics(query: str, topics: Collection[Topic], synonyms: Mapping[str, str]) -> list[Match]:
-    """The best match first. `synonyms` has, for a word of the manual, the other words that mean it."""
+    """Return the matches, the best first. `synonyms` has, for a word of the manual, the other words that mean it."""
     words = list_search_words(query)
     words = [word for word in words if word not in FILLER_WORDS] or words
     if not words:

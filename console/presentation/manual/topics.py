@@ -34,7 +34,7 @@ class Topic(Immutable, kw_only=True):
     text: str
     """Markdown, with its heading and its subsections."""
     own_text: str
-    """Without its heading, and without the subsections and rows that are topics of their own."""
+    """Its text without the heading, and without the subsections and rows that are topics of their own."""
 
     @property
     def page_name(self) -> str:
@@ -53,7 +53,7 @@ def split_page(path: str, source: str) -> Iterator[Topic]:
 
 
 def _list_sections(path: str, text: str) -> Iterator[Topic]:
-    """The first one is the whole page."""
+    """Yield a topic for each heading of a page. The first one is the whole page."""
     headings = find_in_prose(HEADING, text)
     for index, heading in enumerate(headings):
         following = headings[index + 1 :]

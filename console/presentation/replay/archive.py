@@ -17,7 +17,7 @@ from console.watch.recording.reader import Recording
 
 MAX_CORRUPTION_NOTES = 3
 EXPORT_TIME_MARGIN = timedelta(minutes=15)
-"""By default, an export reaches this far before and after a moment."""
+"""How far an export reaches before and after a moment, by default."""
 
 
 class Archive(Immutable):
@@ -26,7 +26,7 @@ class Archive(Immutable):
     recording: Recording
     cluster: str
     state_dir: Path | None = None
-    """None for an exported file, which contains its entries of the journal."""
+    """The directory of the journal; None for an exported file, which contains its entries of the journal."""
 
     @classmethod
     def from_cluster(cls, file: ClusterFile, state_dir: Path) -> Archive:
@@ -34,7 +34,7 @@ class Archive(Immutable):
 
     @classmethod
     def from_export(cls, path: Path) -> Archive:
-        """Raises RecordingError."""
+        """Open an exported file. Raises RecordingError."""
         recording = Recording(path)
         return cls(recording, recording.read_info().cluster)
 
@@ -66,12 +66,12 @@ class Archive(Immutable):
 
 
 def limit_corruption_notes(notes: list[str]) -> list[str]:
-    """As many as fit on a screen or in a report."""
+    """Return as many notes as fit on a screen or in a report, and the number of the others."""
     more = len(notes) - MAX_CORRUPTION_NOTES
     return [*notes[:MAX_CORRUPTION_NOTES], f"Further damaged parts: {more}"] if more > 0 else notes
 
 
 def make_file_stem(*parts: str | datetime) -> str:
-    """`replay-shop-20261123T031000Z`."""
+    """Join names and times to a safe file name, such as `replay-shop-20261123T031000Z`."""
     texts = (part if isinstance(part, str) else f"{part:%Y%m%dT%H%M%SZ}" for part in parts)
     return "-".join(re.sub(r"[^A-Za-z0-9-]", "_", text)[:80] for text in texts)

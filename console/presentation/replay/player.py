@@ -14,12 +14,15 @@ from console.watch.recording.database import RecordingError
 from console.watch.recording.reader import Frame
 
 DETECTION_PERIOD = timedelta(seconds=3)
-"""In its first snapshot, a killed Primary is only unknown; a second later the other members confirm it."""
+"""How long the first problems of an incident take to show.
+
+In its first snapshot, a killed Primary is only unknown; a second later the other members confirm it.
+"""
 RECENT_EVENTS_WINDOW = timedelta(hours=1)
 FRAME_TIME_TOLERANCE = timedelta(seconds=15)
-"""A snapshot that is further than this from a time does not show that time."""
+"""How far a snapshot may be from a time, and still show that time."""
 EVENT_SEARCH_WINDOWS = (timedelta(minutes=10), timedelta(hours=6), timedelta(days=3650))
-"""The next event is usually near, and reading all events of a week takes long."""
+"""The growing periods in which the next event is sought. It is usually near, and reading a whole week takes long."""
 
 
 class ReplayPosition(Immutable):
@@ -27,7 +30,7 @@ class ReplayPosition(Immutable):
 
     frame: Frame
     seek_note: str = ""
-    """Why it is not the requested one, or what was skipped to reach it."""
+    """Why this is not the requested position, or what was skipped to reach it."""
 
     @property
     def snapshot(self) -> Snapshot:
@@ -39,7 +42,7 @@ class ReplayPosition(Immutable):
 
 
 class Player:
-    """Every method reads the file, and raises RecordingError if that is impossible."""
+    """Finds positions in a recording. Every method reads the file, and raises RecordingError if that is impossible."""
 
     def __init__(self, archive: Archive) -> None:
         self.archive = archive
@@ -96,7 +99,7 @@ class Player:
 
 
 def find_detection_time(incident: Incident) -> datetime:
-    """When its first problems were all visible: an incident starts earlier, at the last success."""
+    """Return when the first problems of an incident were all visible. It starts earlier, at the last success."""
     seen = [] if incident.is_reconstructed else sorted(problem.started_at for problem in incident.problems)
     return max((at for at in seen if at - seen[0] <= DETECTION_PERIOD), default=incident.started_at)
 

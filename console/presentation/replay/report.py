@@ -27,11 +27,11 @@ MAX_EVENT_ROWS = 12
 MAX_ACTION_ROWS = 5
 MAX_TEXT_LENGTH = 300
 MIN_CHART_MARGIN_S = 60.0
-"""Charts begin at least this long before the incident, and end as long after it."""
+"""The least time that charts show before and after the incident."""
 
 
 class IncidentReport(Immutable, kw_only=True):
-    """Its texts are safe for a terminal; other formats must escape them."""
+    """The content of a report. Its texts are safe for a terminal; other formats must escape them."""
 
     incident: Incident
     cluster: str
@@ -39,7 +39,7 @@ class IncidentReport(Immutable, kw_only=True):
     subtitle: str
     sections: tuple[Section, ...]
     charts: tuple[Series, ...]
-    """Their times are in seconds since 1970."""
+    """The series to draw; their times are in seconds since 1970."""
     chart_start: datetime
     chart_end: datetime
     notes: tuple[str, ...]
@@ -160,7 +160,7 @@ def _list_sequence(incident: Incident) -> Iterator[tuple[datetime, str]]:
 
 
 def _make_rows(events: Iterable[tuple[datetime, str]], incident: Incident, limit: int) -> Sequence[Row]:
-    """In the order of time; if there are too many, the first and the last ones."""
+    """Return the events as rows in the order of time; if there are too many, only the first and the last ones."""
     ordered = sorted(events, key=itemgetter(0))
     rows = [Row(format_time(at, now=incident.started_at, zone=False), text) for at, text in ordered]
     if len(rows) > limit:

@@ -24,7 +24,7 @@ TEXT_CHART_WIDTH = 48
 MIN_TEXT_CHART_MARGIN = 9
 TEXT_CHART_BAR_CHARACTERS = "▁▂▃▄▅▆▇█"
 MAX_SAMPLE_GAP_INTERVALS = 3
-"""Samples that are further apart are not connected."""
+"""How many intervals two samples may be apart, and still be connected by a line."""
 
 
 def render_markdown(report: IncidentReport) -> str:
@@ -91,11 +91,12 @@ def draw_text_charts(report: IncidentReport, width: int) -> Iterator[str]:
 
 
 def _to_position(report: IncidentReport, at: datetime) -> float:
-    """From 0 at the start of the charts to 1 at their end."""
+    """Return the position of a time in the charts, from 0 at their start to 1 at their end."""
     return max(0.0, min(1.0, (at - report.chart_start) / (report.chart_end - report.chart_start)))
 
 
 def _list_bands(report: IncidentReport) -> Iterator[tuple[float, float]]:
+    """Yield the positions at which each interruption of the service begins and ends."""
     for part in report.incident.interruptions:
         yield _to_position(report, part.started_at), _to_position(report, part.ended_at or report.chart_end)
 

@@ -9,11 +9,14 @@ from console.base.values.duration import Duration
 TIME_FORMAT_HINT = "a time in UTC such as 03:10, 03:10:25 or 2026-11-23T03:10, or a distance such as -10m"
 ONE_DAY = timedelta(days=1)
 VALID_YEARS = range(1971, 9000)
-"""Periods around such a time can be calculated."""
+"""The accepted years, which leave room to calculate periods around a time."""
 
 
 def parse_time(text: str, reference: datetime, *, in_past: bool = False) -> datetime:
-    """A time of day is the nearest to `reference`, or with `in_past` the last before it. Raises OperatorError."""
+    """Parse a time as TIME_FORMAT_HINT describes it. Raises OperatorError.
+
+    A time of day is the nearest one to `reference`, or with `in_past` the last one before it.
+    """
     typed = text.strip().upper().removesuffix("UTC").rstrip()
     try:
         if re.match(r"\d\d?:", typed):
