@@ -13,24 +13,27 @@ from console.cluster.availability.comparison import MIN_SYMPTOM_COUNT, OUTLIER_F
 from console.cluster.snapshot import PoolMember, Route, Traffic
 
 MIN_HANGING_SHARE = 0.1
-"""Of a server's requests. Fewer open ones may be exports."""
+"""The share of a server's requests that must stay open for a backlog. Fewer may be exports."""
 MIN_STICKY_COUNT = 10
-"""With sticky sessions, one client may have sent several slow requests."""
+"""The open requests that a backlog needs with sticky sessions, where one client may have sent several slow ones."""
 MIN_AGE_S = 8.0
-"""A server that has just started may need some seconds for its first answers."""
+"""How long a backlog must last. A server that has just started may need some seconds for its first answers."""
 MIN_GROWTH_COUNT = 4
-"""The slow requests of one page begin together."""
+"""In how many intervals a backlog must have grown. The slow requests of one page begin together."""
 MAX_PAUSE_S = 15.0
-"""A backlog that has not grown for so long is the rest of a fault that has ended."""
+"""The time without growth after which a backlog is only the rest of a fault that has ended."""
 
 
 def count_open(part: PoolMember | Route) -> int:
-    """Its sessions, and the requests in a server's queue."""
+    """Return the number of open requests: the sessions, and for a server also the requests in its queue."""
     return (part.sessions or 0) + (part.queue if isinstance(part, PoolMember) else 0)
 
 
 def has_most_open_requests(entry: PoolMember, peers: Iterable[PoolMember]) -> bool:
-    """Whether it has far more than any of its peers, which have their share of the long polls and exports."""
+    """Whether a server has far more open requests than any peer.
+
+    The peers have their share of the long polls and exports.
+    """
     return count_open(entry) > OUTLIER_FACTOR * max(map(count_open, peers), default=inf)
 
 

@@ -6,10 +6,13 @@ from math import sqrt
 from console.cluster.snapshot import Symptom, Traffic
 
 FAILURE_THRESHOLDS = ((3, 0.2), (5, 0.05), (10, 0.02))
-"""(count, share) of failures. With 0.1 % of errors, each is reached by chance in less than one window in a million."""
+"""The pairs of count and share from which failures are a fault.
+
+With 0.1 % of errors, each is reached by chance in less than one window in a million.
+"""
 MIN_SYMPTOM_COUNT = 5
 MIN_SYMPTOM_SHARE = 0.25
-"""For retries, waiting and refusals: every service has some."""
+"""The share from which retries, waiting and refusals count as frequent. Every service has some."""
 OUTLIER_FACTOR = 3
 
 

@@ -8,6 +8,7 @@ ROUNDING_ERROR_MS = 1.0
 
 
 def count_between(before: PoolMember | Route, now: PoolMember | Route, elapsed_s: float) -> Traffic:
+    """Return the outcomes of the requests between two readings of the same counters."""
     old = before.answers or NO_ANSWER_COUNTERS
     new = now.answers or NO_ANSWER_COUNTERS
     refused = max(0, new.refusals - old.refusals)
@@ -37,14 +38,20 @@ def have_counters_fallen(before: PoolMember | Route, now: PoolMember | Route) ->
 
 
 def _count_resets_without_answer(old: AnswerCounters, new: AnswerCounters, connections: int) -> int:
-    """Resets are failures only while no byte is answered: a healthy TLS server often resets after its answer."""
+    """Return how many of the new resets are failures.
+
+    They are only while no byte is answered, because a healthy TLS server often resets after its answer.
+    """
     if new.response_bytes != old.response_bytes:
         return 0
     return max(0, min(connections, new.resets - old.resets))
 
 
 def _compute_recent_mean_ms(old: AnswerCounters, new: AnswerCounters, count: int) -> float | None:
-    """The mean of the newest answers alone: 4 answers that raise an average of 512 by 62 ms took 8 s each."""
+    """Return the mean time of the newest answers alone, from the change of a moving average.
+
+    Example: 4 answers that raise an average of 512 by 62 ms took 8 s each.
+    """
     if new.mean_response_ms is None or old.mean_response_ms is None or not new.response_sample_count:
         return new.mean_response_ms
     change_ms = new.mean_response_ms - old.mean_response_ms

@@ -17,9 +17,12 @@ from console.cluster.views import BalancerView
 MIN_FAILURE_RATIO = min(share for _, share in FAILURE_THRESHOLDS)
 MIN_RECOVERY_S = 3.0
 MIN_ERROR_COUNTER_QUIET_TIME_S = 8.0
-"""Failures that return sooner continue their period. Requests that time out are counted in bursts."""
+"""The quiet time after which failures begin a new period. Requests that time out are counted in bursts."""
 RETENTION_S = MAX_PERIOD_S + 10
-"""With little traffic, the answer on requests can follow the first or the last error only after a minute."""
+"""How long a period is reported after its start or end.
+
+With little traffic, the answer on requests can follow the first or the last error only after a minute.
+"""
 EARLIER_PAUSE_FACTOR = 2
 
 
@@ -37,20 +40,20 @@ class _SecondStart(NamedTuple):
 
 
 class _Readings:
-    """The latest period of one source, in seconds of the monotonic clock."""
+    """The latest period of failures that one source has shown, in seconds of the monotonic clock."""
 
     def __init__(self) -> None:
         self.start: tuple[float, float] | None = None
         self.end: tuple[float, float] | None = None
         self.totals: tuple[Traffic, Traffic] | None = None
-        """Before the first and after the last failure, if the source is a counter."""
+        """What clients had got before the first and after the last failure, if the source is a counter."""
         self.are_more_errors_expected = False
         self._second_start: _SecondStart | None = None
         self._failed_intervals: deque[_FailedInterval] = deque(maxlen=MAX_JUDGED_FAILURES)
         self._succeeded_s: float | None = None
         self._last_failure: tuple[float, float | None] = (0.0, None)
         self._shares: list[float] = []
-        """Of failures in the last two intervals of the period."""
+        """The shares of failures in the last two intervals of the period."""
 
     def add_success(self, at_s: float) -> None:
         if self.start and not self.end:
@@ -61,14 +64,14 @@ class _Readings:
         self._succeeded_s = at_s
 
     def add_failure(self, at_s: float) -> None:
-        """A probe or a state fails at one moment."""
+        """Note that a probe or a state has failed at this moment."""
         if self._is_new(at_s, MIN_RECOVERY_S):
             self.start = None if self._succeeded_s is None else (min(self._succeeded_s, at_s), at_s)
         self.end = None
         self._last_failure = (at_s, None)
 
     def add_failed_interval(self, since_s: float, at_s: float, share: float, totals: tuple[Traffic, Traffic]) -> None:
-        """A counter fails at any time between two readings; without a share of failures, requests have waited.
+        """Note that a counter has shown failures between two readings. A share of 0 means that requests have waited.
 
         If 30 % fail in the first second and all in the next, the failures began after 0.7 s.
         """
@@ -91,10 +94,10 @@ class _Readings:
         self._drop_stray_first_error(at_s, totals[1])
 
     def include_earlier_errors(self, since_s: float) -> None:
-        """The first of scattered errors looked like single ones. They belong to the period if its pauses are similar.
+        """Extend the period back to earlier errors, if the pauses between them are similar to its own.
 
-        If errors now pause for up to 6 s, one that came 9 s before the others is their beginning. So is a series of
-        errors after any pause.
+        The first of scattered errors looked like single ones. If errors now pause for up to 6 s, one that came 9 s
+        before the others is their beginning. So is a series of errors after any pause.
         """
         if not (self.start and self.totals):
             return
@@ -112,7 +115,7 @@ class _Readings:
                 return
 
     def _drop_stray_first_error(self, at_s: float, totals: Traffic) -> None:
-        """It does not belong to the later errors if many of these came in less time than the pause after it."""
+        """Drop the first error from the period, if many later ones came in less time than the pause after it."""
         second = self._second_start
         if (
             second
@@ -128,7 +131,10 @@ class _Readings:
 
 
 class FailurePeriodTracker:
-    """Sees every reading, also those that change no snapshot."""
+    """Adds up what clients got, and dates the periods of failures.
+
+    It sees every reading, also those that change no snapshot.
+    """
 
     def __init__(self) -> None:
         self.totals = Traffic()
@@ -162,8 +168,9 @@ class FailurePeriodTracker:
         has_probes: bool = True,
         overdue: Traffic | None = None,
     ) -> None:
-        """What a load balancer has counted since its last reading, and for how long clients are not served.
+        """Add what a load balancer has counted since its last reading.
 
+        `unserved_for_s` is how long clients have not been served.
         That time is for harm without errors: requests pile up, or refusals have only now turned out to be failures.
         `overdue` has those of these refusals that were counted before this reading.
         """
@@ -216,7 +223,7 @@ class FailurePeriodTracker:
                 other.add_success(at_s)
 
     def list_recent(self, now_s: float, now: datetime) -> tuple[FailurePeriod, ...]:
-        """`now` is the time of day at that second."""
+        """Return the periods that have recently begun or ended. `now` is the time of day at the second `now_s`."""
 
         def convert(bounds: tuple[float, float]) -> tuple[datetime, datetime]:
             return now - timedelta(seconds=now_s - bounds[0]), now - timedelta(seconds=now_s - bounds[1])

@@ -11,13 +11,16 @@ from math import inf
 from console.cluster.snapshot import Health, PoolMember
 
 MAX_WAIT_ON_DOWN_SERVER_S = 15.0
-"""After this time without an answer, its clients have probably given up, which a load balancer may not notice."""
+"""The time without an answer after which clients have probably given up, which a load balancer may not notice."""
 MIN_TIME_SINCE_STALL_S = 1.5
-"""Requests that fail right at the end of a stall belong to it, such as those that have waited for an election."""
+"""The time after a stall from which errors count as late.
+
+Requests that fail right at its end belong to it, such as those that have waited for an election.
+"""
 
 
 class LateErrorCounter:
-    """Follows the readings of one server."""
+    """Counts the late errors of one server, from its successive readings."""
 
     def __init__(self) -> None:
         self._down_since_s = inf
@@ -29,7 +32,11 @@ class LateErrorCounter:
         """The requests of an ended stall that are still open."""
 
     def count_new(self, entry: PoolMember, at_s: float) -> int:
-        """Those since the previous reading. A new request that fails does not lower the number of sessions."""
+        """Return the number of late errors since the previous reading.
+
+        They are told by the sessions that have ended, because a new request that fails does not lower the number of
+        sessions.
+        """
         before = self._before or entry
         self._before = entry
         ended_sessions = max(0, (before.sessions or 0) - (entry.sessions or 0))

@@ -34,26 +34,29 @@ from console.cluster.snapshot import Admin, Health, PoolMember, Route, Symptom, 
 from console.cluster.snapshot.outcomes import join_periods
 
 RATE_WINDOW_S = 5.0
-"""A rate is the mean over about this time."""
+"""The time over which a rate is averaged, approximately."""
 MIN_INTERVAL_S = 0.8
-"""A reading that comes sooner is skipped: a single request would change too much."""
+"""The shortest interval. A reading that comes sooner is skipped, because a single request would change too much."""
 MIN_REQUESTS_PER_WINDOW = 10
 MAX_WINDOW_S = 30.0
-"""With little traffic, outcomes are judged over so many requests, but not over more than this time."""
+"""The longest window. With little traffic it grows until it has MIN_REQUESTS_PER_WINDOW, but not beyond this."""
 PAST_PERIOD_COUNT = 12
 SATURATED_AFTER_S = 2.0
 MIN_DELAY_MS = 1000.0
 DELAY_FACTOR = 10
 """Answers are late if they take both a second, and this many times as long as usual."""
 MIN_HARMFUL_WAIT_S = 3.0
-"""Clients begin to give up."""
+"""The wait from which clients begin to give up."""
 MIN_BACKLOG_SHARE = 0.2
 MAX_COUNT_AFTER_RELOAD = 100
-"""Beyond ten times the usual count; a load balancer that reports more has kept its counters."""
+"""The most requests, beyond ten times the usual count, that a reload can explain.
+
+A load balancer that reports more has kept its counters.
+"""
 
 
 def select_lower_quartile(values: Sequence[float]) -> float:
-    """Of sorted values; the first of up to four."""
+    """Return the lower quartile of sorted values. Of up to four values, that is the first."""
     return values[(len(values) - 1) // 4]
 
 
@@ -67,9 +70,9 @@ class TrafficMeter:
 
     def __init__(self, part: PoolMember | Route, at_s: float, uptime_s: float) -> None:
         self.intervals: list[Traffic] = []
-        """Those of the window, the oldest first."""
+        """The intervals of the window, the oldest first."""
         self.recent = Traffic()
-        """Their sum."""
+        """The sum of those intervals."""
         self.delay = Traffic()
         """The intervals in a row in which most requests have waited."""
         self.delayed_intervals = 0
@@ -81,21 +84,23 @@ class TrafficMeter:
         self.symptom: Symptom | None = None
         """The latest judgement; the time of a symptom does not become part of the past."""
         self.has_recovered = False
-        """The errors in the window have ended; only a new one changes that."""
+        """Whether the errors in the window have ended; only a new one changes that."""
         self.scattered_for_s = 0.0
-        """While its backend has scattered errors: their period, over which it is then judged."""
+        """The period of its backend's scattered errors, over which it is then judged; 0 without such errors."""
         self.late_errors = LateErrorCounter()
         self.excused_errors = 0
-        """So many errors of the next interval are late ones, and count as clients that gave up."""
+        """How many errors of the next interval are late ones, and count as clients that gave up."""
         self._last_minute: deque[Traffic] = deque()
         self._last_minute_s = 0.0
         self.due_failures = Traffic()
-        """Its `failed_refusals` and `failed_redirects` are to be counted as errors with the next interval."""
+        """The refusals and redirects that are to be counted as errors with the next interval."""
         self.overdue_failures = Traffic()
         """The part of these that the latest interval did not have, because earlier ones had it."""
         self.has_undecided_refusals = False
         self.keeps_refusing = False
-        """It is, or has, a server in service whose refusals have failed lately, and that does not serve again yet."""
+        """Whether it is, or has, a server in service whose refusals have failed lately, and that does not serve again
+        yet.
+        """
         lifetime = count_between(ZERO_COUNTERS, part, max(RATE_WINDOW_S, uptime_s))
         self.lifetime = replace(lifetime, unanswered_requests=0)
         """The load balancer's totals at the first reading."""
@@ -144,22 +149,24 @@ class TrafficMeter:
         return bool(self.delayed_intervals) and self._delayed_s == self._read_s
 
     def sum_last(self, seconds: float) -> Traffic:
-        """The newest intervals that cover this time."""
+        """Return the sum of the newest intervals that cover this time."""
         count = bisect_left(list(accumulate(interval.window_s for interval in reversed(self.intervals))), seconds) + 1
         return self.recent if count >= len(self.intervals) else join_periods(self.intervals[-count:])
 
     def list_intervals(self, min_count: int) -> Sequence[Traffic]:
-        """Those of the window, and older ones if readings are so rare that it has fewer."""
+        """Return the intervals of the window, and older ones if readings are so rare that it has fewer than
+        `min_count`.
+        """
         return self.intervals if len(self.intervals) >= min_count else list(self._last_minute)[-min_count:]
 
     def sum_beyond_window(self, seconds: float) -> Traffic:
-        """Like `sum_last`, for up to a minute."""
+        """Return the sum of the newest intervals like `sum_last`, but for up to a minute."""
         newest_first = list(reversed(self._last_minute))
         ends_s = list(accumulate(interval.window_s for interval in newest_first))
         return join_periods(newest_first[: bisect_left(ends_s, seconds - MIN_INTERVAL_S / 2) + 1])
 
     def measure_backlog_age_s(self) -> float:
-        """For how long open requests have been piling up, within the last minute.
+        """Return how long open requests have been piling up, within the last minute.
 
         Quick answers in between, such as static files, end a `delay` but not this. Cancelled requests are never
         answered either, so only a growth by more than MIN_BACKLOG_SHARE of the requests counts.
@@ -199,7 +206,10 @@ class TrafficMeter:
         return at_s - self._full_since_s >= SATURATED_AFTER_S or None
 
     def add(self, part: PoolMember | Route, at_s: float, *, reloaded: bool, peer_ms: float | None = None) -> bool:
-        """Whether the reading has ended an interval. `peer_ms` is the usual response time of a server's peers."""
+        """Add a reading, and return whether it has ended an interval.
+
+        `peer_ms` is the usual response time of a server's peers.
+        """
         self._was_reloaded |= reloaded
         if at_s - self._read_s < MIN_INTERVAL_S:
             return False
@@ -219,7 +229,10 @@ class TrafficMeter:
         return True
 
     def _follow_backlog(self, interval: Traffic) -> None:
-        """A stall of all requests is a `delay`. Its requests must not seem to be a backlog when it has ended."""
+        """Begin, extend or end the backlog.
+
+        A stall of all requests is a `delay`, and its requests must not seem to be a backlog when it has ended.
+        """
         if self.backlog is None and interval.unanswered_requests <= 0:
             return
         self.backlog = self.backlog or Backlog()
@@ -228,7 +241,10 @@ class TrafficMeter:
             self.backlog = None
 
     def _excuse_errors(self, interval: Traffic) -> Traffic:
-        """The mean time of such an interval includes their waits, and says nothing about the other answers."""
+        """Return the interval with its late errors counted as clients that gave up.
+
+        Its mean time is dropped, because that includes their waits, and says nothing about the other answers.
+        """
         count = min(self.excused_errors, interval.failed)
         self.excused_errors = 0
         if count:
@@ -245,7 +261,10 @@ class TrafficMeter:
             self._last_minute_s -= self._last_minute.popleft().window_s
 
     def _count_due_failures(self, part: PoolMember | Route) -> None:
-        """Apply rule 6. A backend counts an answer later than its server, so some may be due in the next interval."""
+        """Turn the refusals that have failed into errors (rule 6).
+
+        A backend counts an answer later than its server, so some may be due in the next interval.
+        """
         self.overdue_failures = Traffic()
         if not self.due_failures.turned_away:
             return
@@ -336,7 +355,7 @@ class TrafficMeter:
         return late_ms if has_peers or self.delayed_intervals else inf
 
     def _count_late_answers(self, interval: Traffic) -> int:
-        """How many answers of an interval with a high mean were late.
+        """Return how many answers of an interval with a high mean were late.
 
         If the mean is longer than the interval, only requests count that were open at its beginning, and not new.
         If 105 were open, 10 arrive each second, and all are answered after half a second, 5 have not waited a second.
@@ -397,7 +416,7 @@ class TrafficMeter:
 
 
 def _choose_max_calm_s(part: PoolMember | Route) -> float:
-    """For how long a delay lasts without new requests and without answers."""
+    """Return how long a delay lasts without new requests and without answers."""
     if not count_open(part):
         return RATE_WINDOW_S
     if isinstance(part, Route) or part.serving:

@@ -14,7 +14,7 @@ from console.cluster.snapshot import Traffic
 OUTCOMES = ("served", "redirected", "refused", "failed", "abandoned")
 FAILED_KINDS = {"refused": "failed_refusals", "redirected": "failed_redirects"}
 MAX_ROUND_AGE_S = 6.0
-"""Requests that began this long before an interval are not in it: something else has answered them."""
+"""The age from which a probe's requests are not looked for in an interval: something else has answered them."""
 MAX_PENDING_ROUNDS = 200
 INTERVALS_TO_KEEP = round(MAX_WINDOW_S / MIN_INTERVAL_S)
 
@@ -22,11 +22,14 @@ INTERVALS_TO_KEEP = round(MAX_WINDOW_S / MIN_INTERVAL_S)
 class _Round(NamedTuple):
     start_s: float
     balancer: str
-    """Empty if any load balancer may count it."""
+    """The load balancer that was probed; empty if any of them may count the round."""
     unmatched: dict[str, int]
-    """By outcome, its requests that have not been found in the counters yet."""
+    """The number of its requests that have not been found in the counters yet, by outcome."""
     is_usually_served: bool
-    """If it is refused, that is probably a failure, and not one of the usual 4xx answers."""
+    """Whether the probe is usually served.
+
+    A refusal is then probably a failure, and not one of the usual 4xx answers.
+    """
 
 
 class _Interval(NamedTuple):
@@ -64,7 +67,7 @@ class OwnRequestTracker:
         return _make_traffic(own)
 
     def measure_shares(self, balancer: str, period_s: float) -> dict[str, float]:
-        """By outcome, the share of the probes in what a load balancer has counted in the last seconds."""
+        """Return the share of the probes in what a load balancer has counted in the last seconds, by outcome."""
         own = Counter[str]()
         counted = []
         for interval in self._intervals[balancer]:
@@ -77,7 +80,10 @@ class OwnRequestTracker:
 
 
 def estimate_own_requests(traffic: Traffic, shares: dict[str, float]) -> Traffic:
-    """A probe does not know which backend has answered, so each gets the same shares."""
+    """Return the part of a backend's traffic that the probes have caused.
+
+    A probe does not know which backend has answered, so each gets the same shares.
+    """
     return _make_traffic({name: round(share * _get_count(traffic, name)) for name, share in shares.items()})
 
 
@@ -89,7 +95,7 @@ def compute_client_rates(traffic: Traffic, shares: dict[str, float]) -> tuple[fl
 
 
 def subtract_own_requests(traffic: Traffic, own: Traffic) -> Traffic:
-    """What clients got; the times stay those of all requests."""
+    """Return what clients got, without the probes. The times stay those of all requests."""
     succeeded = max(0, traffic.succeeded - own.succeeded)
     failed = max(0, traffic.failed - own.failed)
     return replace(
@@ -114,7 +120,7 @@ def _list_counts(outcome: str, *, is_usually_served: bool) -> tuple[str, ...]:
 
 
 def _get_count(traffic: Traffic, name: str) -> int:
-    """No request is in two of these counts, so `failed` is without the refusals."""
+    """Return the count of one outcome. No request is in two of these counts, so `failed` is without the refusals."""
     count: int = getattr(traffic, name)
     return count - traffic.turned_away if name == "failed" else count
 

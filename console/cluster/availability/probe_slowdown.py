@@ -8,11 +8,11 @@ from console.cluster.availability.slowdown import MIN_SLOW_MS, PAST_INTERVAL_COU
 from console.cluster.snapshot.traffic import Slowdown
 
 DECISIVE_ROUND_COUNT = 5
-"""So many rounds in a row begin a slowdown, or end it. An election holds up only one or two."""
+"""The number of rounds in a row that begin a slowdown, or end it. An election holds up only one or two."""
 
 
 class ProbeSlowdownDetector:
-    """Follows one probe. Slow rounds do not become part of its past."""
+    """Finds a slowdown in the response times of one probe. Slow rounds do not become part of its past."""
 
     def __init__(self) -> None:
         self.slowdown: Slowdown | None = None

@@ -15,13 +15,19 @@ from console.cluster.availability.comparison import OUTLIER_FACTOR
 from console.cluster.snapshot import Traffic
 
 COMPLETE_EVIDENCE = 14.0
-"""The logarithm of a likelihood ratio: chance reaches it in less than one series in a million."""
+"""The evidence that a fault needs, as the logarithm of a likelihood ratio.
+
+Chance reaches it in less than one series in a million.
+"""
 MIN_USUAL_SHARE = 0.02
-"""Every site has some 4xx answers, also if none was counted yet."""
+"""The lowest share of refusals that is taken as usual.
+
+Every site has some 4xx answers, also if none was counted yet.
+"""
 MAX_USUAL_SHARE = 0.95
 MIN_FAULTY_SHARE = 0.15
 REMAINING_SHARE = 0.1
-"""A server that refuses everybody may still serve this part of its requests, such as probes and static files."""
+"""The part of its requests that a server which refuses everybody may still serve, such as probes and static files."""
 
 
 class Answers(NamedTuple):
@@ -36,7 +42,7 @@ class Answers(NamedTuple):
 
     @property
     def share(self) -> float:
-        """Of the refused ones, from 0 to 1."""
+        """The share of the refused answers, from 0 to 1."""
         return self.refused / self.total if self.total else 0.0
 
     def add(self, other: Answers, factor: float = 1) -> Answers:
@@ -48,7 +54,7 @@ class SeriesStart(NamedTuple):
 
     at_s: float
     totals: Mapping[str, Answers]
-    """By server, since the console started."""
+    """The answers of each server since the console started."""
     backend_pasts: tuple[Traffic, ...]
     """What the backend had served, in the last seconds and before."""
     server_past: Traffic
@@ -61,10 +67,10 @@ class RefusalSeries:
         self.start = start
         self.usual_share = usual_share
         self.is_partial = is_partial
-        """It tests for a server that refuses some kinds of requests; otherwise, for one that refuses nearly all."""
+        """Whether the series tests for a server that refuses some kinds of requests, instead of nearly all."""
         self.answers = Answers()
         self.evidence = 0.0
-        """The series has ended if this is 0 after a reading."""
+        """The evidence for a fault so far. The series has ended if this is 0 after a reading."""
         self.is_fault = False
         self._first_s = at_s
         self._latest_s = at_s
@@ -72,11 +78,14 @@ class RefusalSeries:
 
     @property
     def duration_s(self) -> float:
-        """From the first to the latest reading with a refusal."""
+        """The time from the first to the latest reading with a refusal."""
         return self._latest_s - self._first_s
 
     def add(self, answers: Answers, usual_share: float, at_s: float) -> None:
-        """The usual share can only fall during a series, so that a fault does not become its own measure."""
+        """Add the answers of one reading, and update the evidence.
+
+        The usual share can only fall during a series, so that a fault does not become its own measure.
+        """
         self.usual_share = min(self.usual_share, usual_share)
         self.answers = self.answers.add(answers)
         if answers.refused:

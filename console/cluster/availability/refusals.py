@@ -38,23 +38,29 @@ from console.cluster.snapshot import PoolMember, Traffic
 
 USUAL_PERIOD_S = 600.0
 MAX_SERIES_S = 180.0
-"""A series that is no fault by then is usual."""
+"""The time after which a series that has not become a fault counts as usual."""
 MIN_PEER_EVIDENCE = 9.0
-"""Five refusals in a row reach it, while two peers serve ten requests."""
+"""The evidence that a server refuses more than its peers.
+
+Five refusals in a row reach it, while two peers serve ten requests.
+"""
 BURST_INTERVAL_S = 60.0
-"""If the usual refusals all came in one burst in each such time, that burst would be no fault."""
+"""The assumed time between two bursts. If all usual refusals of this time came in one burst, that would be no fault."""
 SERVER_DURATION_LIMITS_S = (2.0, 15.0)
 BACKEND_DURATION_LIMITS_S = (15.0, 30.0)
 MAX_BURST_S = 30.0
 PARTIAL_DURATION_FACTOR = 3
 DOUBT_DURATION_SHARE = 0.2
-"""From this share of the time that a fault needs, requests are no longer reported as succeeding."""
+"""The share of the time that a fault needs, from which requests are no longer reported as succeeding."""
 MAX_BACKGROUND_REFUSALS_PER_S = 5.0
-"""Open tabs with expired sessions cause so many 4xx answers, also after all visitors have left."""
+"""The rate of 4xx answers that open tabs with expired sessions can cause, also after all visitors have left."""
 MAX_USUAL_RISE = 1.4
 MIN_LOSS_SHARE = 1 / 3
 MIN_REDIRECTED_LOSS_SHARE = 0.75
-"""Of the successes. It is higher for redirects, because better caching turns many successes into 304."""
+"""The share of the successes that redirects must have replaced.
+
+It is higher than for 4xx answers, because better caching turns many successes into 304.
+"""
 
 
 class Measure(Enum):
@@ -70,17 +76,17 @@ class ServerReading(NamedTuple):
     entry: PoolMember
     meter: TrafficMeter
     counted: Traffic
-    """Since the previous reading."""
+    """The outcomes since the previous reading."""
     has_returned: bool
-    """It was out of service then, or not in the backend."""
+    """Whether it was out of service at the previous reading, or not in the backend."""
 
 
 class _Suspect:
-    """The state of one server."""
+    """The series of refusals of one server, and the doubt about it."""
 
     def __init__(self) -> None:
         self.series: dict[bool, RefusalSeries] = {}
-        """By whether it is the partial one. During a fault there is only one."""
+        """Its running series, by their `is_partial`. During a fault there is only one."""
         self.returned_s = -inf
         self.doubt: Measure | None = None
         """The comparison that will show a fault if the series lasts."""
@@ -91,7 +97,10 @@ class _Suspect:
 
     @property
     def is_likely_faulty(self) -> bool:
-        """A partial series alone does not show that: all servers have one when the usual share rises."""
+        """Whether it has a fault, or half of the evidence for one.
+
+        A partial series alone does not count, because all servers have one when the usual share rises.
+        """
         series = self.series.get(False)
         return self.fault is not None or (series is not None and 2 * series.evidence >= COMPLETE_EVIDENCE)
 
@@ -104,10 +113,10 @@ class RefusalJudge:
     """Judges either the 4xx answers or the redirects of the servers of one backend."""
 
     def __init__(self, lifetimes: Sequence[Traffic], at_s: float, *, judges_redirects: bool) -> None:
-        """`lifetimes`: for each server, the load balancer's totals at the first reading."""
+        """Begin with `lifetimes`: for each server, the load balancer's totals at the first reading."""
         self.judges_redirects = judges_redirects
         self.new_fault_age_s = 0.0
-        """If the latest reading has shown a fault: how long before it that has begun."""
+        """How long ago a fault began that the latest reading has shown for the first time; otherwise 0."""
         self._usual = _estimate_usual([self._select(traffic) for traffic in lifetimes])
         self._usual = Answers().add(
             self._usual, USUAL_PERIOD_S / max([USUAL_PERIOD_S, *(t.window_s for t in lifetimes)])
@@ -129,7 +138,9 @@ class RefusalJudge:
     def add(
         self, readings: Sequence[ServerReading], backend: TrafficMeter, at_s: float, *, are_clients_served: bool
     ) -> dict[str, int]:
-        """By server, how many more refusals have failed. Call this before the meters get the reading.
+        """Add a reading, and return how many more refusals have failed, by server.
+
+        Call this before the meters get the reading.
 
         `are_clients_served`: in the last seconds, not only the requests of probes have succeeded.
         """
@@ -155,7 +166,7 @@ class RefusalJudge:
         return Answers(traffic.succeeded, min(count, traffic.succeeded))
 
     def _fade(self, elapsed_s: float) -> None:
-        """Old answers count less and less. During a fault there are no new ones, so the past then stays as it was."""
+        """Lower the weight of old answers. During a fault there are no new ones, so the past then stays as it was."""
         if not any(suspect.fault for suspect in self._suspects.values()):
             factor = exp(-elapsed_s / USUAL_PERIOD_S)
             self._usual = Answers().add(self._usual, factor)
@@ -180,7 +191,7 @@ class RefusalJudge:
                 self._end_series(suspect, series)
 
     def _end_series(self, suspect: _Suspect, series: RefusalSeries) -> None:
-        """Answers that were held back become usual, unless they were a fault."""
+        """End a series. The answers that it has held back become usual, unless they were a fault."""
         del suspect.series[series.is_partial]
         if series.is_fault or series.is_partial:
             return
@@ -214,7 +225,7 @@ class RefusalJudge:
             suspect.doubt = suspect.doubt or earlier_doubt
 
     def _compare_with_peers(self, name: str, suspect: _Suspect, series: RefusalSeries) -> float:
-        """The evidence for rule 3; 0 if that rule does not apply."""
+        """Return the evidence that a server refuses more than its peers; 0 unless it also serves less than its part."""
         entry = self._entries[name]
         own = series.answers
         peers = Answers()
@@ -239,7 +250,10 @@ class RefusalJudge:
         return measure_difference(own, peers) if serves_less else 0.0
 
     def _compare_with_past(self, suspect: _Suspect, series: RefusalSeries, *, are_clients_served: bool) -> None:
-        """Apply rule 4. The servers of such a fault all fail from the same reading on, so that none is blamed."""
+        """Judge whether the whole backend has lost successes to refusals (rule 4).
+
+        The servers of such a fault all fail from the same reading on, so that none is blamed.
+        """
         total = Answers()
         for _, answers in self._list_answers_since(series):
             total = total.add(answers)
@@ -265,14 +279,21 @@ class RefusalJudge:
             suspect.doubt = Measure.PAST
 
     def _choose_duration_s(self, series: RefusalSeries, measure: Measure) -> float:
-        """For how long refusals must last to be no burst. All servers share a burst far more often than one has it."""
+        """Return how long refusals must last to be no burst.
+
+        All servers share a burst far more often than one has it.
+        """
         shortest_s, longest_s = SERVER_DURATION_LIMITS_S if measure is Measure.PEERS else BACKEND_DURATION_LIMITS_S
         burst_s = series.usual_share * BURST_INTERVAL_S * (1 if measure is Measure.PEERS else 2)
         duration_s = max(shortest_s, min(longest_s, burst_s), 2 * self._longest_burst_s[measure])
         return PARTIAL_DURATION_FACTOR * duration_s if series.is_partial else duration_s
 
     def _begin_fault(self, suspect: _Suspect, series: RefusalSeries) -> None:
-        """Where many requests are still served, the partial series has the first refusals, unless it is far thinner."""
+        """Make a series the fault of its server.
+
+        Where many requests are still served, the partial series is taken, because it has the first refusals. That is
+        not done if its share of refusals is far lower.
+        """
         partial = suspect.series.get(True, series)
         if series.answers.share < min(1 - 2 * REMAINING_SHARE, 2 * partial.answers.share):
             series = partial
@@ -297,7 +318,10 @@ def _is_worth_judging(suspect: _Suspect, series: RefusalSeries) -> bool:
 
 
 def _estimate_usual(servers: Sequence[Answers]) -> Answers:
-    """The sum without the servers that have refused far more than the best one: their fault may be an old one."""
+    """Return the usual answers: the sum of the servers that have not refused far more than the best one.
+
+    The others may have an old fault.
+    """
     lowest_share = min(((each.refused + 1) / (each.total + 2) for each in servers), default=0.0)
     usual = Answers()
     for each in servers:

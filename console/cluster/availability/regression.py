@@ -22,7 +22,10 @@ from console.cluster.availability.comparison import OUTLIER_FACTOR, list_symptom
 from console.cluster.snapshot import Availability, Snapshot, SuccessState, Symptom, Traffic
 
 MIN_STANDARD_ERRORS = 3
-"""A run compares many times, so a smaller difference between two high shares would appear by chance."""
+"""The standard errors by which two high shares must differ.
+
+A run compares many times, so a smaller difference would appear by chance.
+"""
 STORED_COUNTS = ("succeeded", "failed", "refused", "delayed", "retried", "unanswered")
 
 _SEVERITY = {SuccessState.YES: 0, SuccessState.NOT_MEASURED: 0, SuccessState.PARTLY: 1, SuccessState.NO: 2}
@@ -37,9 +40,9 @@ class ServiceOutcomes(Immutable, kw_only=True):
     """What clients get at one moment. Runbooks store it in the journal."""
 
     answers: dict[str, Availability]
-    """For `requests` and `writes`."""
+    """Whether `requests` and `writes` succeed, by these names."""
     faults: dict[str, str]
-    """By name, what is wrong with each server that gets requests; empty for one that is recovering."""
+    """What is wrong with each faulty server that gets requests, by its name; empty for one that is recovering."""
 
     @classmethod
     def from_snapshot(cls, snapshot: Snapshot) -> Self:
@@ -63,7 +66,7 @@ class ServiceOutcomes(Immutable, kw_only=True):
 
     @classmethod
     def decode(cls, stored: Any) -> Self | None:
-        """None if it is missing or damaged."""
+        """Return the outcomes that `encode` has stored; None if they are missing or damaged."""
         try:
             answers = {
                 name: Availability(

@@ -65,14 +65,17 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.outcomes import add_up
 
 MIN_CLIENT_REQUESTS_PER_S = 2.0
-"""Fewer answers than this, beside those of its own probes, may all be for other consoles and for monitoring."""
+"""The rate of answers, beside those of the own probes, that shows real clients.
+
+Fewer may all be for other consoles and for monitoring.
+"""
 MIN_COMPLETE_FAILURE_COUNT = 20
 MIN_SUCCESS_COUNT = 3
-"""Fewer answers may all have come from the servers that work."""
+"""The successes that the answer "yes" needs. Fewer may all have come from the servers that work."""
 
 
 def assess_requests(snapshot: Snapshot) -> Availability:
-    """Apply the rules of this module in their order."""
+    """Return whether requests succeed, with the evidence. The rules of this module are applied in their order."""
     faulty = _list_faulty_parts(snapshot)
     traffic = _add_up_traffic(snapshot, faulty)
     failures = [
@@ -93,13 +96,19 @@ def assess_requests(snapshot: Snapshot) -> Availability:
 
 
 def _are_waiting_clients_served(traffic: Traffic, snapshot: Snapshot) -> bool:
-    """Overloaded servers fail their checks and the probes, while they still work through their queues."""
+    """Whether clients that wait still get their answers.
+
+    Overloaded servers fail their checks and the probes, while they still work through their queues.
+    """
     is_queue_moving = traffic.waiting > 0 and (traffic.delayed > 0 or traffic.succeeded_per_s > 0)
     return is_queue_moving and _subtract_probes(traffic, snapshot).served >= MIN_SUCCESS_COUNT
 
 
 def affects_clients(part: PoolMember | Route, snapshot: Snapshot) -> bool:
-    """Its fault is known to reach clients now: no other server answers instead, and a delay is a long one."""
+    """Whether the fault of a server or route is known to reach clients now.
+
+    That is so if no other server answers instead, and a delay is a long one.
+    """
     traffic = part.traffic or Traffic()
     if not part.fault or traffic.is_recovering or traffic.symptom is Symptom.REFUSALS:
         return False
@@ -143,7 +152,10 @@ def _add_up_traffic(snapshot: Snapshot, faulty: Sequence[PoolMember | Route]) ->
 
 
 def _is_idle_standby(snapshot: Snapshot, balancer: Balancer) -> bool:
-    """Its servers help no client, and its window may still have the errors of its time as the holder."""
+    """Whether a load balancer is a standby without traffic.
+
+    Its servers help no client, and its window may still have the errors of its time as the holder.
+    """
     is_idle = not any(route.requests_s or route.fault for route in balancer.facts.backends)
     return is_idle and is_standby(snapshot, balancer)
 
@@ -245,6 +257,7 @@ def explain_impossible_service(snapshot: Snapshot) -> str:
 
 
 def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
+    """Yield the failures that the states of the load balancers and their backends show."""
     if is_served_elsewhere(snapshot):
         return
     if snapshot.unmanaged_balancer and any(probe.result is SuccessState.YES for probe in snapshot.probes):
@@ -270,6 +283,7 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:
 
 
 def _judge_addresses(snapshot: Snapshot) -> Iterator[Availability]:
+    """Yield a failure if no running load balancer has a virtual address."""
     addresses = list_virtual_addresses(snapshot)
     down = {host.node for host in list_holders_with_balancer_down(snapshot)}
     dead = [shared for shared in addresses if shared.holders and down.issuperset(shared.holders)]
@@ -279,7 +293,7 @@ def _judge_addresses(snapshot: Snapshot) -> Iterator[Availability]:
 
 
 def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
-    """No server gets requests, or only ones that fail their own health check and answer nobody."""
+    """Whether no server of a backend gets requests, or only ones that fail their own health check and answer nobody."""
     return not any(
         entry.serving and (server.health is not Health.DOWN or (entry.traffic and entry.traffic.succeeded))
         for server, entry in group_by_backend(snapshot)[balancer, backend]
@@ -289,6 +303,7 @@ def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
 def _judge_counters(
     snapshot: Snapshot, harmful: Sequence[PoolMember | Route], traffic: Traffic
 ) -> Iterator[Availability]:
+    """Yield the failure that the counters show, if any part has a fault that reaches clients."""
     if not harmful:
         return
     balancers = snapshot.balancers
@@ -342,7 +357,10 @@ def _has_working_peer(snapshot: Snapshot) -> bool:
 
 
 def _judge_errors_without_primary(snapshot: Snapshot, traffic: Traffic) -> Iterator[Availability]:
-    """Errors that are too few for a fault of any one backend count together while they have a known cause."""
+    """Yield a failure for the errors of all backends together while there is no Primary.
+
+    They may be too few for a fault of any one backend, but have a known cause.
+    """
     if not snapshot.replica_set.no_primary_s:
         return
     traffic = _subtract_probes(traffic, snapshot)
@@ -353,7 +371,10 @@ def _judge_errors_without_primary(snapshot: Snapshot, traffic: Traffic) -> Itera
 
 
 def is_harmfully_slow(backend: Route, snapshot: Snapshot) -> bool:
-    """Its clients wait for seconds. A starved console may share its machine with them, so it only warns."""
+    """Whether the clients of a backend wait for seconds.
+
+    A starved console may share its machine with them, so it only warns.
+    """
     return bool(backend.slowdown and backend.slowdown.is_harmful) and not snapshot.console_state.is_cpu_starved
 
 
@@ -366,7 +387,7 @@ def _judge_slowdowns(snapshot: Snapshot) -> Iterator[Availability]:
 
 
 def _judge_probes(snapshot: Snapshot, traffic: Traffic) -> Iterator[Availability]:
-    """No if all probes that clients depend on fail completely; partly if only some requests or probes fail.
+    """Yield the failure that the probes show: "no" if all that clients depend on fail completely, otherwise "partly".
 
     A timeout counts as waiting while the requests of clients wait too, because the probe merely gives up sooner.
     """
@@ -382,7 +403,7 @@ def _judge_probes(snapshot: Snapshot, traffic: Traffic) -> Iterator[Availability
 
 
 def _find_success(snapshot: Snapshot) -> Availability:
-    """Yes with the strongest evidence, or why there is none."""
+    """Return "yes" with the strongest evidence, or "not measured" with the reason why there is none."""
     probed = {probe.balancer for probe in snapshot.probes if probe.result is SuccessState.YES}
     unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
     unseen = {name for name in unseen if not is_balancer_out_of_vip_rotation(snapshot, name)}
@@ -420,7 +441,10 @@ def _find_success(snapshot: Snapshot) -> Availability:
 
 
 def _has_mostly_served(backend: Route) -> bool:
-    """Since the load balancer started. Some sites do nothing but redirect, and that is a success there."""
+    """Whether a backend has served a good part of its answers since the load balancer started.
+
+    Some sites do nothing but redirect, and that is a success there.
+    """
     totals = count_between(ZERO_COUNTERS, backend, 0.0)
     return 2 * totals.served > totals.redirected + totals.refused
 
@@ -503,7 +527,7 @@ def has_failing_client_probe(balancer: str, snapshot: Snapshot) -> bool:
 
 
 def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
-    """The probe gets no answer at all, while the counters show that clients are served quickly at its address."""
+    """Whether a probe gets no answer at all, while the counters show that clients are served quickly at its address."""
     if probe.failure is not ProbeFailure.UNREACHED or probe.result is not SuccessState.NO:
         return False
     # This console has trusted the site before. The counted clients may still have their old connections.

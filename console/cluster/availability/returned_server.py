@@ -23,12 +23,15 @@ from console.cluster.snapshot import PoolMember, Snapshot, Symptom, Traffic
 from console.cluster.snapshot.outcomes import add_up
 
 FULL_TRIAL_REQUESTS = 12
-"""A server that fails half of its requests serves so many in a row in one trial of 4,096."""
+"""The successes that a full trial needs.
+
+A server that fails half of its requests serves so many in a row in one trial of 4,096.
+"""
 MIN_TRIAL_REQUESTS = 3
-"""So many successes must do on a site with few clients. Each other outcome needs as many more."""
+"""The successes that are enough on a site with few clients. Each other outcome needs as many more."""
 MIN_OPEN_REQUESTS = 2
 USUAL_REFUSAL_FACTOR = 1.5
-"""A server that refuses at most this many times as often as its peers refuses as they do."""
+"""How many times as often as its peers a server may refuse, and still count as refusing as they do."""
 
 
 class Trial(Enum):
@@ -37,7 +40,7 @@ class Trial(Enum):
     PASSED = auto()
     FAILED = auto()
     UNDECIDED = auto()
-    """It has answered too few requests, or too many of them look wrong for a pass, and too few for a failure."""
+    """Too few requests were answered, or too many of them look wrong for a pass, and too few for a failure."""
 
 
 class ReturnedServer(Immutable, kw_only=True):
@@ -132,7 +135,10 @@ class ReturnedServer(Immutable, kw_only=True):
 
 
 def _fail_refusals(counted: Traffic, entry: PoolMember) -> Traffic:
-    """Counters do not show which refusals have failed. Those of an entry have, while it has a fault from them."""
+    """Return the counts with their refusals as failures, if the entry has a fault from refusals.
+
+    The counters alone do not show which refusals have failed.
+    """
     recent = entry.traffic
     if recent is None or not recent.symptom or recent.is_recovering:
         return counted

@@ -19,20 +19,23 @@ from console.cluster.snapshot.outcomes import join_periods
 
 MAX_PERIOD_S = 60.0
 MAX_JUDGED_FAILURES = 20
-"""Older ones are dropped, so that a fault that gets worse shows soon."""
+"""The most errors that are judged. Older ones are dropped, so that a fault that gets worse shows soon."""
 MIN_FAILURES = 10
-"""One person who tries again and again causes fewer."""
+"""The errors that a fault needs. One person who tries again and again causes fewer."""
 MIN_FAILING_INTERVALS = 3
 MIN_SHARE = 0.05
 MAX_SHARE = 0.5
 MAX_LASTING_FAILURES_PER_S = 3
-"""Fewer than this will pause again, even if they have not done so lately."""
+"""The rate below which the errors of a fault will pause again, even if they have not done so lately."""
 MIN_QUIET_S = 9.0
 PAUSE_FACTOR = 3
 MAX_MISSING_FAILURES = 10
-"""Errors that come at random reach these limits in less than one pause of a thousand."""
+"""The number of expected errors whose absence ends a fault.
+
+Errors that come at random reach this limit, or those above, in less than one pause of a thousand.
+"""
 MAX_SAMPLE_S = 35.0
-"""Monitoring systems often give a check a minute."""
+"""The longest that a command reads. Monitoring systems often give a check a minute."""
 
 
 class ScatteredErrorDetector:
@@ -48,7 +51,10 @@ class ScatteredErrorDetector:
         return sum(interval.window_s for interval in self._intervals)
 
     def add(self, interval: Traffic, *, has_symptom: bool) -> None:
-        """`has_symptom`: the short window has too many errors."""
+        """Add an interval, and decide whether the errors are a fault.
+
+        `has_symptom` says that the short window has too many errors.
+        """
         if not (interval.failed or self._intervals):
             return
         self._intervals.append(interval)
@@ -78,7 +84,7 @@ class ScatteredErrorDetector:
         self.is_fault = is_certain and has_pauses and not is_dense and total.failure_ratio >= min_share
 
     def forget(self) -> None:
-        """The next error is a single one again."""
+        """Forget all errors, so that the next one is a single one again."""
         self.is_fault = False
         self._had_symptom = False
         self._intervals.clear()
@@ -93,7 +99,7 @@ class ScatteredErrorDetector:
 
 
 def choose_sample_s(totals: Traffic) -> float:
-    """For how long to read in all, by what clients have got since the first reading (rule 4)."""
+    """Return how long a command should read in all, by what clients have got since its first reading."""
     if totals.failure_ratio < MIN_SHARE / 2:
         return 0.0
     return min(MAX_SAMPLE_S, totals.failed * MAX_PERIOD_S / MIN_FAILURES)

@@ -17,7 +17,7 @@ from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import AppServer, Availability, Health, PoolMember, Snapshot, SuccessState
 
 CONNECTION_FAILURE_CODES = (ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)
-"""A server that answers with an error is not skipped."""
+"""The failures after which a server is skipped. One that answers with an error is not."""
 SKIPPED_EVIDENCE = "the load balancer probably still skips the servers that have returned"
 
 
@@ -35,16 +35,19 @@ def is_skipped_while_down(server: AppServer) -> bool:
 
 
 class SkippedServerTracker:
-    """Follows the snapshots of one console."""
+    """Follows the failed health checks in the snapshots of one console, to estimate which servers are skipped."""
 
     def __init__(self) -> None:
         self._downtimes: dict[str, _Downtime] = {}
-        """By server."""
+        """The latest time in which each server was down."""
         self._configuration: object = None
         self._previous = Availability()
 
     def prolong_failure(self, answer: Availability, snapshot: Snapshot) -> Availability:
-        """The answer on requests. The estimate never begins a failure, and never replaces a measurement."""
+        """Return the answer on requests, which stays a failure while all working servers of a backend are skipped.
+
+        The estimate never begins a failure, and never replaces a measurement.
+        """
         self._update(snapshot)
         is_open = answer.result is SuccessState.NOT_MEASURED
         if is_open and self._previous.is_failing and self._is_backend_skipped(snapshot):
@@ -53,7 +56,10 @@ class SkippedServerTracker:
         return answer
 
     def _update(self, snapshot: Snapshot) -> None:
-        """A load balancer forgets all failures when it is restarted, or reloaded to change the state of a server."""
+        """Note which servers are down.
+
+        A load balancer forgets all failures when it is restarted, or reloaded to change the state of a server.
+        """
         if snapshot.probes or all(balancer.facts.has_response_counters for balancer in snapshot.balancers):
             self._downtimes.clear()
             return

@@ -24,19 +24,31 @@ from console.cluster.snapshot import Route, Traffic
 from console.cluster.snapshot.traffic import Slowdown
 
 MIN_SLOW_MS = 600.0
-"""Answers of about a second vary, and share their mean with some quick ones."""
+"""The mean time from which answers are slow.
+
+Answers of about a second vary, and share their mean with some quick ones.
+"""
 MIN_WINDOW_S = 8.0
 MIN_WINDOW_ANSWERS = 2 * MIN_REQUESTS_PER_WINDOW
 MIN_SLOW_INTERVALS = 4
-"""Requests that an election or a pause of the machine has held up end together."""
+"""The slow intervals that a slowdown needs.
+
+Requests that an election or a pause of the machine has held up end together.
+"""
 START_SHARE = 0.5
 END_SHARE = 0.2
-"""Of the answers for clients. The gap between them keeps the finding steady."""
+"""The share of slow answers for clients below which a slowdown ends.
+
+The gap to START_SHARE keeps the finding steady.
+"""
 MAX_EXPORT_SHARE = 1 / 3
-"""An interval of the past with no more slow answers than this was a quick one."""
+"""The largest share of slow answers with which an interval of the past still counts as a quick one."""
 HARMLESS_WAIT_S = 2.0
 AVERAGE_FACTOR = 6
-"""Less than DELAY_FACTOR, because the average of a load balancer already includes a part of the slowdown."""
+"""How many times slower than the load balancer's average the answers must be.
+
+It is less than DELAY_FACTOR, because that average already includes a part of the slowdown.
+"""
 PAST_INTERVAL_COUNT = 300
 USUAL_LOAD_PERIOD_S = 60.0
 QUICK_INTERVAL_COUNT = 5
@@ -62,11 +74,15 @@ class _WaitPeriod:
 
     def __init__(self) -> None:
         self.ages_s: tuple[float, float] | None = None
-        """Of its beginning and its end, at the end of the latest interval."""
+        """The ages of its beginning and its end, at the end of the latest interval."""
         self._answers_since = 0
 
     def add(self, interval: _Interval, *, is_harmful: bool) -> None:
-        """While the slowdown is harmful, any slow mean counts: the last long waits share theirs with quick answers."""
+        """Add an interval, which begins or extends the period if its clients have waited.
+
+        While the slowdown is harmful, any slow mean counts, because the last long waits share theirs with quick
+        answers.
+        """
         if self.ages_s:
             self.ages_s = self.ages_s[0] + interval.length_s, self.ages_s[1] + interval.length_s
         limit_ms = 0.0 if is_harmful else 1000 * HARMLESS_WAIT_S
@@ -85,13 +101,13 @@ class _WaitPeriod:
 
 
 class SlowdownDetector:
-    """Follows one backend. The time of a slowdown does not become part of its past."""
+    """Finds a slowdown of one backend. The time of a slowdown does not become part of its past."""
 
     def __init__(self) -> None:
         self.slowdown: Slowdown | None = None
         self._intervals: deque[_Interval] = deque(maxlen=PAST_INTERVAL_COUNT)
         self._past: list[_Interval] = []
-        """During a slowdown: the intervals before it."""
+        """The intervals before the present slowdown; empty without one."""
         self._usual_ms = 0.0
         self._observed_s = 0.0
         self._waits = _WaitPeriod()
@@ -146,7 +162,10 @@ class SlowdownDetector:
                 self.slowdown = Slowdown(response_ms=response_ms, usual_ms=average_ms)
 
     def _measure(self, window: Sequence[_Interval], client_share: float) -> Slowdown:
-        """The harm ends with the first quick answers, so that an interruption is not reported as longer than it was."""
+        """Return the slowdown that this window shows.
+
+        Its harm ends with the first quick answers, so that an interruption is not reported as longer than it was.
+        """
         response_ms = _compute_slow_ms(window)
         was_harmful = self.slowdown and self.slowdown.is_harmful
         share, limit_s = (END_SHARE, HARMLESS_WAIT_S) if was_harmful else (START_SHARE, MIN_HARMFUL_WAIT_S)
@@ -197,7 +216,10 @@ def _has_slowed_down(window: Sequence[_Interval], past: Sequence[_Interval]) -> 
 
 
 def _are_more_requests_open(window: Sequence[_Interval], past: Sequence[_Interval], usual_per_s: float) -> bool:
-    """If 10 answers a second take a second longer, 10 more requests are open; half of that is enough."""
+    """Whether more requests are open than usual, as slow answers must cause.
+
+    If 10 answers a second take a second longer, 10 more requests are open; half of that is enough.
+    """
     calm = [part for part in past if not _is_slow([part], MAX_EXPORT_SHARE)]
     calm += (part for part in window if not part.slow_answers)
     quick = [part for part in calm if part.answers >= START_SHARE * usual_per_s * part.length_s]
@@ -211,7 +233,7 @@ def _are_more_requests_open(window: Sequence[_Interval], past: Sequence[_Interva
 def _select_newest(
     intervals: Sequence[_Interval], period_s: float, answers: int, min_count: int = 1
 ) -> list[_Interval]:
-    """Those of that period; more, up to MAX_WINDOW_S, until they have that many answers."""
+    """Return the newest intervals of that period, and more, up to MAX_WINDOW_S, until they have that many answers."""
     newest = []
     length_s = 0.0
     for interval in reversed(intervals):
@@ -233,7 +255,10 @@ def _compute_slow_share(servers: Sequence[Sequence[Traffic]]) -> float:
 
 
 def _count_slow_answers(intervals: Sequence[Traffic]) -> int:
-    """In the newest interval of a server. One export explains a high mean, unless the mean before it was high too."""
+    """Return the number of slow answers in the newest interval of a server.
+
+    One export explains a high mean, unless the mean before it was high too.
+    """
     if (intervals[-1].response_ms or 0.0) < MIN_SLOW_MS:
         return 0
     previous_ms = next((part.response_ms for part in reversed(intervals[:-1]) if part.timed), None)
@@ -241,7 +266,7 @@ def _count_slow_answers(intervals: Sequence[Traffic]) -> int:
 
 
 def _compute_slow_ms(intervals: Sequence[_Interval]) -> float:
-    """The median over the intervals, which one export does not change."""
+    """Return the time of the slow answers, as the median over the intervals, which one export does not change."""
     return median(part.total_ms / max(1.0, part.slow_answers) for part in intervals if part.slow_answers)
 
 

@@ -17,13 +17,13 @@ from console.cluster.snapshot import Availability, Snapshot, SuccessState
 
 
 class AnswerSteadier:
-    """Follows the answers of one console."""
+    """Remembers one console's recent answers on requests, to keep the next one steady."""
 
     def __init__(self) -> None:
         self._have_all_failed = False
-        """At some time of the present fault."""
+        """Whether all requests have failed at some time of the present fault."""
         self._succeeded_s = -inf
-        """The latest answer of partly after that."""
+        """When the answer was last "partly" after that."""
 
     def steady(self, answer: Availability, snapshot: Snapshot, now_s: float) -> Availability:
         if not answer.is_failing:

@@ -51,21 +51,21 @@ from console.cluster.snapshot.outcomes import add_up, join_periods
 
 MIN_LASTING_INTERVALS = 3
 MAX_BURST_SIZE = 20
-"""Fewer bad outcomes than this are a fault only if they are seen in several intervals."""
+"""The number of bad outcomes below which they are a fault only if they are seen in several intervals."""
 MIN_DELAY_DURATION_S = 4.0
 MIN_PEER_REQUESTS = 3
 MIN_RECOVERY_S = 1.5
-"""Two intervals."""
+"""The time without a bad outcome that a recovery needs: two intervals."""
 CRITICAL_LOSS_SHARE = 1 / 3
 WARNING_LOSS_SHARE = 0.1
-"""Of the successes of the past."""
+"""The share of the past's successes that refusals must have replaced to be a symptom."""
 MAX_CHANCE = 1e-5
 ERROR_SYMPTOMS = (Symptom.ERRORS, Symptom.RETRIES)
 NO_TRAFFIC = Traffic()
 
 
 def judge_route(meter: TrafficMeter, *, is_frontend: bool, passed_on_count: float) -> Symptom | None:
-    """The symptom of a backend or frontend, by rules 1 to 3.
+    """Return the symptom of a backend or frontend, or None (rules 1 to 3).
 
     `passed_on_count`: its recent 4xx answers and redirects that have come from servers.
     """
@@ -135,7 +135,7 @@ def judge_servers(servers: Sequence[tuple[PoolMember, TrafficMeter]], backend: S
 
 
 def _judge_backlogs(servers: Sequence[tuple[PoolMember, TrafficMeter]]) -> None:
-    """Set `hanging` of each server (rule 11)."""
+    """Set `hanging` of each server whose open requests pile up while those of its peers do not."""
     answering = [entry for entry, meter in servers if entry.serving and meter.recent.served_in_time]
     for entry, meter in servers:
         peers = (other for other in answering if other is not entry)
@@ -143,7 +143,7 @@ def _judge_backlogs(servers: Sequence[tuple[PoolMember, TrafficMeter]]) -> None:
 
 
 def _is_spreading(symptom: Symptom, peers: Sequence[TrafficMeter]) -> bool:
-    """Whether they have had this outcome since any of them last served a request (rule 8)."""
+    """Whether the peers have had this outcome since any of them last served a request (rule 8)."""
     intervals = map(add_up, zip(*(reversed(meter.intervals) for meter in peers), strict=False))
     return any(part.count(symptom) for part in takewhile(lambda part: not part.served_in_time, intervals))
 
@@ -189,7 +189,10 @@ def judge_scattered_errors(
 
 
 def _has_more_errors(own: Traffic, peers: Traffic) -> bool:
-    """Small numbers differ much by chance, so the peers get one more error, and the usual factor is doubled."""
+    """Whether a server has far more errors than its peers.
+
+    Small numbers differ much by chance, so the peers get one more error, and the usual factor is doubled.
+    """
     expected = (peers.failed + 1) * own.answered / max(1, peers.answered)
     return own.failed >= MIN_SYMPTOM_COUNT and (not peers.failed or own.failed >= 2 * OUTLIER_FACTOR * expected)
 
@@ -292,7 +295,10 @@ def is_recovering(meter: TrafficMeter) -> bool:
 
 
 def set_symptom(meter: TrafficMeter, symptom: Symptom | None) -> None:
-    """Store it by rule 6: errors return only with a new one, and not because successes leave the window."""
+    """Set the symptom of a meter.
+
+    Errors that have ended return only with a new one, and not because successes leave the window.
+    """
     had_errors = meter.symptom in ERROR_SYMPTOMS
     meter.has_recovered &= not meter.keeps_refusing
     if symptom in ERROR_SYMPTOMS and meter.has_recovered and not had_errors:
@@ -305,7 +311,10 @@ def set_symptom(meter: TrafficMeter, symptom: Symptom | None) -> None:
 
 
 def _count_bad(traffic: Traffic, symptom: Symptom) -> int:
-    """The load balancer's own errors are refusals, unless all requests get them."""
+    """Return the number of outcomes that belong to this symptom.
+
+    The load balancer's own errors are refusals, unless all requests get them.
+    """
     return traffic.count(symptom) + (traffic.failed if symptom is Symptom.REFUSALS else 0)
 
 

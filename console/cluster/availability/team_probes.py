@@ -18,7 +18,7 @@ from console.base.values.immutable import Immutable
 from console.cluster.snapshot import Probe, Traffic
 
 MAX_REPORT_AGE_S = 15.0
-"""Longer than two pauses between the reads of an idle console."""
+"""The age at which a report expires. It is longer than two pauses between the reads of an idle console."""
 
 
 class ProbeSchedule(Immutable, kw_only=True):
@@ -36,9 +36,9 @@ class TeamProbePredictor:
         self._schedules: Sequence[ProbeSchedule] = ()
         self._read_s = -inf
         self._due_s: dict[tuple[str, str], float] = {}
-        """By console and probe."""
+        """When the next request is due, by console and probe."""
         self._answers: dict[str, tuple[str, Traffic]] = {}
-        """For each own probe that succeeds: its load balancer, and its latest round."""
+        """The load balancer and the latest round of each own probe that succeeds."""
 
     def set_schedules(self, schedules: Sequence[ProbeSchedule], at_s: float) -> None:
         self._schedules = schedules

@@ -18,7 +18,7 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.machines import list_shared_machines
 
 MIN_CERTAIN_SILENCE_S = 10.0
-"""A shorter silence may be the first sign of this console's starvation."""
+"""The time from which a silence is certain. A shorter one may be the first sign of this console's starvation."""
 
 
 class SilenceTracker:
@@ -33,6 +33,10 @@ class SilenceTracker:
         self._observed_s = 0.0
 
     def add_earlier_silence(self, snapshot: Snapshot, now_s: float) -> Snapshot:
+        """Return the snapshot with the nodes whose silence is certain, if this console is starved.
+
+        The timeouts of the probes that lead to these nodes then count as failures.
+        """
         parts: tuple[Balancer | Member, ...] = (*snapshot.balancers, *snapshot.replica_set.members)
         silent = {part.name for part in parts if is_unresponsive(part)}
         self._certain &= silent
@@ -67,14 +71,17 @@ def _confirm_timeout(probe: Probe) -> Probe:
 
 
 def _is_only_one_balancer_silent(snapshot: Snapshot) -> bool:
-    """The same read of a peer succeeds. No other node can report a load balancer."""
+    """Whether one load balancer is the only silent node, while the same read of a peer succeeds.
+
+    No other node can report on a load balancer.
+    """
     silent = [part for tier in _list_tiers(snapshot) for part in tier if is_unresponsive(part)]
     has_working_peer = any(balancer.health is Health.UP for balancer in snapshot.managed_balancers)
     return has_working_peer and len(silent) == 1 and isinstance(silent[0], Balancer)
 
 
 def is_console_impaired(snapshot: Snapshot) -> bool:
-    """It has just been suspended, or it misses answers while it gets too little CPU time."""
+    """Whether this console has just been suspended, or misses answers while it gets too little CPU time."""
     if snapshot.console_state.suspended_s or not snapshot.console_state.is_cpu_starved:
         return snapshot.console_state.suspended_s > 0
     lost = _find_lost_nodes(snapshot)
@@ -90,7 +97,10 @@ def _misses_answer(probe: Probe) -> bool:
 
 
 def _find_lost_nodes(snapshot: Snapshot) -> set[str]:
-    """Those whose silence this console has not caused: it is older, or other nodes miss them or their machine too."""
+    """Return the nodes whose silence this console has not caused.
+
+    It is older than the starvation, or other nodes miss them or their machine too.
+    """
     lost = set(snapshot.console_state.nodes_silent_before)
     lost.update(server.name for server in snapshot.app_servers if _fails_for_balancer(server))
     lost.update(member.name for member in snapshot.replica_set.members if member.health is Health.DOWN)
@@ -106,14 +116,14 @@ def _fails_for_balancer(server: AppServer) -> bool:
 
 
 def is_only_write_probe_late(facts: ReplicaSetFacts) -> bool:
-    """The write probe keeps timing out, but the Primary reports no write that waits."""
+    """Whether the write probe keeps timing out, but the Primary reports no write that waits."""
     probe = facts.write_probe
     is_late = probe is not None and probe.failed_twice and probe.has_timed_out
     return is_late and not (facts.commit_wait_s or facts.storage_wait_s)
 
 
 def is_console_offline(snapshot: Snapshot) -> bool:
-    """Nothing answers in several tiers, not even with a refusal."""
+    """Whether nothing answers in several tiers, not even with a refusal."""
     tiers = _list_tiers(snapshot)
     if len(tiers) < 2 or not all(is_unresponsive(part) for tier in tiers for part in tier):
         return False
@@ -121,18 +131,21 @@ def is_console_offline(snapshot: Snapshot) -> bool:
 
 
 def list_neglected_nodes(snapshot: Snapshot) -> list[str]:
-    """While tasks of this console fail: the nodes that it no longer reads. A node that is silent has another reason."""
+    """Return the nodes that this console no longer reads while its tasks fail.
+
+    A node that is silent has another reason.
+    """
     return list_outdated_nodes(snapshot) if snapshot.console_state.failures else []
 
 
 def list_outdated_nodes(snapshot: Snapshot) -> list[str]:
-    """Their last read is too old, and no later one has ended, not even with a timeout."""
+    """Return the nodes whose last read is too old, and for which no later one has ended, not even with a timeout."""
     parts = (part for tier in _list_tiers(snapshot) for part in tier if part.health is Health.UNKNOWN)
     return sorted({part.name for part in parts if classify(part.reason).code is ReasonCode.OUTDATED})
 
 
 def has_unread_voter(snapshot: Snapshot) -> bool:
-    """Votes cannot be counted: this console has no recent read of a voter, and no other member misses it."""
+    """Whether votes cannot be counted: this console has no recent read of a voter, and no other member misses it."""
     voters = (m for m in snapshot.replica_set.members if m.voting and m.health is Health.UNKNOWN)
     unread = (voter for voter in voters if classify(voter.reason).code is ReasonCode.OUTDATED)
     return any(all(view.health is not Health.DOWN for _, view in voter.seen_by) for voter in unread)
@@ -147,7 +160,7 @@ def is_caused_by_console(subject: str, snapshot: Snapshot) -> bool:
 
 
 def is_unresponsive(part: AppServer | Balancer | Member) -> bool:
-    """It was asked, and its state is unknown, for another reason than a health check that is set up wrongly."""
+    """Whether a node was asked and its state is unknown, unless the reason is a health check that is set up wrongly."""
     is_unknown = part.health is Health.UNKNOWN and part.age_s is not None
     return is_unknown and classify(part.reason).code is not ReasonCode.FAULTY_CHECK
 

@@ -30,21 +30,22 @@ from console.cluster.snapshot import Availability, Health, Member, MemberState, 
 from console.cluster.snapshot.outcomes import Traffic
 
 STALLED_AFTER_S = 5.0
-"""A write that waits this long counts as failed; after an election, 2 to 4 s are normal."""
+"""The wait from which a write counts as failed; after an election, 2 to 4 s are normal."""
 DRIVER_CONNECT_TIMEOUT_S = 20.0
-"""For up to this long after an election, a driver keeps writes queued for a hung Primary, and they fail one by one."""
+"""How long after an election a driver may keep writes queued for a hung Primary, where they fail one by one."""
 
 
 class BacklogTracker:
-    """When a stall ends, new writes still wait behind those that have piled up."""
+    """Follows the writes that have piled up in a stall. When it ends, new writes still wait behind them."""
 
     def __init__(self) -> None:
         self._count = 0
         self._traffic: Traffic | None = None
 
     def prolong_failure(self, writes: Availability, replica_set: ReplicaSet) -> Availability:
-        """Until writes are quick again, or fewer of those that waited are left than have ended since the last reading.
+        """Return the answer on writes, which stays "partly" while the Primary works off the writes that have waited.
 
+        That lasts until writes are quick again, or until fewer of them are left than have ended since the last reading.
         The rest then ends before the next reading. Example: 62 writes have waited for a lock, and 60 have ended.
         """
         traffic = replica_set.facts.write_traffic
@@ -63,7 +64,7 @@ class BacklogTracker:
 
 
 def has_backlog(writes: Availability) -> bool:
-    """No other failure of writes is a partial wait."""
+    """Whether writes wait behind those that have piled up. No other failure of writes is a partial wait."""
     return writes.result is SuccessState.PARTLY and writes.is_waiting
 
 
@@ -132,7 +133,10 @@ def may_be_primary(replica_set: ReplicaSet, member: Member) -> bool:
 
 
 def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
-    """Its connections are used up; or it closes every new one, and has sent a heartbeat since that began."""
+    """Whether a member accepts no new connections.
+
+    They are used up, or it closes every new one and has sent a heartbeat since that began.
+    """
     if member.rejecting_clients_for_s is None:
         return member.connections is not None and member.connections.is_exhausted
     ages = {other.name: other.age_s or 0.0 for other in replica_set.members}

@@ -1,4 +1,4 @@
-"""What shows that a machine is that of a node."""
+"""Decides whether a machine that SSH has reached is the machine of a node."""
 
 from collections.abc import Collection
 from enum import IntEnum
@@ -15,7 +15,7 @@ class Machine(Immutable, kw_only=True):
 
     hostname: str
     instance_id: str
-    """Differs between any two running machines, also between clones, and between containers of one host."""
+    """An ID that differs between any two running machines, also between clones, and between containers of one host."""
     ips: frozenset[str]
     container_ips: frozenset[str] = frozenset()
     """The addresses of the containers that run on it, if they were asked for."""
@@ -41,7 +41,10 @@ def list_host_names(node: NodeLine) -> set[str]:
 
 
 def find_evidence(node: NodeLine, machine: Machine, resolved: ResolvedHosts, virtual_ips: Collection[str]) -> Evidence:
-    """A virtual address is no evidence, because it moves between machines."""
+    """Return the strongest evidence that this machine is that of the node.
+
+    A virtual address is no evidence, because it moves between machines.
+    """
     if machine.ips.difference(virtual_ips) & list_node_ips(node, machine, resolved):
         return Evidence.ADDRESS
     for name in list_host_names(node):
@@ -52,13 +55,19 @@ def find_evidence(node: NodeLine, machine: Machine, resolved: ResolvedHosts, vir
 
 
 def list_node_ips(node: NodeLine, machine: Machine, resolved: ResolvedHosts) -> set[str]:
-    """As the machine or the console resolves them; without loopback addresses, which every machine has."""
+    """Return the IP addresses of a node, as the machine or the console resolves its names.
+
+    Loopback addresses are left out, because every machine has them.
+    """
     ips = (ip for host in _list_hosts(node) for known in (machine.ips_by_name, resolved) for ip in get_ips(host, known))
     return {ip for ip in ips if not is_loopback(ip)}
 
 
 def has_hostname(machine: Machine, name: str) -> bool:
-    """Domains are compared only if both have one: `db.east` and `db.west` are two machines."""
+    """Whether the machine calls itself by this name.
+
+    Domains are compared only if both names have one, so `db.east` and `db.west` are two machines.
+    """
     own = normalize_host(machine.hostname)
     name = normalize_host(name)
     return own in (name, name.partition(".")[0]) or name == own.partition(".")[0]
@@ -70,7 +79,7 @@ def have_common_address(node: NodeLine, other: NodeLine) -> bool:
 
 
 def have_same_role_and_port(node: NodeLine, other: NodeLine) -> bool:
-    """Two such nodes need an address each."""
+    """Whether two nodes have a role and their port in common, so that each needs an address of its own."""
     return node.port == other.port and bool(set(node.roles) & set(other.roles))
 
 

@@ -25,7 +25,7 @@ class MemberDirectory(Immutable, kw_only=True):
     member_by_connection_address: Mapping[str, str] = field(default_factory=dict)
     """The member behind each connection's address; other processes are missing."""
     identity_problems: Mapping[str, str] = field(default_factory=dict)
-    """By name of node: why its member is unknown."""
+    """Why the member of a node is unknown, by the name of the node."""
     addresses_by_alias: Mapping[_AddressKey, str] = field(default_factory=dict)
 
     def find_address(self, address: str) -> str | None:
@@ -36,7 +36,10 @@ class MemberDirectory(Immutable, kw_only=True):
 def make_member_directory(
     nodes: NodeIndex, config: Sequence[MemberConfig], views: Iterable[MemberView]
 ) -> MemberDirectory:
-    """Members are matched by what each reports about itself, then by address, and by short name last."""
+    """Match the members of the configuration to nodes and connections.
+
+    They are matched by what each reports about itself, then by address, and by short name last.
+    """
     views = tuple(views)
     names = {_make_key(entry.address): entry.address for entry in config}
     for view in views:
@@ -60,7 +63,10 @@ def make_member_directory(
 
 
 def _match_connections(names: Mapping[_AddressKey, str], views: Sequence[MemberView]) -> dict[str, str]:
-    """By what each member reports; two addresses of one process belong to one member."""
+    """Return the member behind the address of each connection, by what it reports.
+
+    Two addresses of one process belong to one member.
+    """
     members = {}
     processes: dict[str, str] = {}
     for view in views:
@@ -85,6 +91,7 @@ def _group_nodes_by_member(
 
 
 def _match_nodes(nodes: NodeIndex, config: Sequence[MemberConfig], opened_for: _NodesByMember) -> dict[str, NodeLine]:
+    """Return the node of each member: the one whose connection leads to it, or else the only one that fits."""
     member_nodes = {member: next(iter(group.values())) for member, group in opened_for.items()}
     for find in (nodes.find_by_address, nodes.find_by_short_name):
         taken = {node.name for group in (*opened_for.values(), member_nodes) for node in group.values()}

@@ -61,7 +61,7 @@ class NodeIndex:
         return next(iter(matches.values())) if len(matches) == 1 else None
 
     def has_known_ip(self, address: str) -> bool:
-        """Its host is an IP address, or a name that has been resolved."""
+        """Whether the host is an IP address, or a name that has been resolved."""
         return bool(get_ips(normalize_host(split(address)[0]), self._resolved))
 
     def _identify_host(self, address: str) -> str:
@@ -80,7 +80,7 @@ class NodeIndex:
 
 
 def _pick_unique(endpoints: Iterable[_Endpoint], port: int | None) -> NodeLine | None:
-    """The one node with this port, else the one for which one of the two ports is unknown."""
+    """Return the only node with this port, or else the only one where either port is unknown; otherwise None."""
     candidates = list(endpoints)
     exact = {node.name: node for node, own_port in candidates if port is not None and own_port == port}
     fitting = exact or {node.name: node for node, own_port in candidates if port is None or own_port is None}

@@ -25,13 +25,16 @@ class MatchedPoolMembers(Immutable, kw_only=True):
     """The entries of every pool by application server."""
 
     members_by_node: EntriesByServer
-    """By name of node; entries without a node have a name of their own."""
+    """The entries of each server, by the name of its node. Entries without a node have a name of their own."""
     identity_problems: Mapping[str, str]
-    """By name of node: why its server in the pools is unknown."""
+    """Why it is unknown which server in the backends a node is, by the name of the node."""
 
 
 def match_pool_members(nodes: NodeIndex, entries: Iterable[PoolMember]) -> MatchedPoolMembers:
-    """Matched by the address that the load balancer uses; by name only where that can mean one machine."""
+    """Assign the entries of all backends to the application servers.
+
+    An entry is matched by the address that the load balancer uses, and by name only where that can mean one machine.
+    """
     entries = tuple(entries)
     by_node: dict[str, list[PoolMember]] = {node.name: [] for node in nodes}
     unmatched: defaultdict[str, list[PoolMember]] = defaultdict(list)
@@ -101,7 +104,10 @@ def _index_nodes_by_address(by_node: EntriesByServer) -> dict[str, str]:
 
 
 def _find_identity_problems(nodes: NodeIndex, by_node: EntriesByServer, others: EntriesByServer) -> dict[str, str]:
-    """Each node that could be one of the other servers. A stop would not take it out there, and clients would fail."""
+    """Return a problem for each node that could be one of the unmatched servers.
+
+    A stop would not take it out of their backends, and clients would fail.
+    """
     places = {(entry.backend, entry.balancer) for group in others.values() for entry in group}
     problems = {}
     for node in nodes:
@@ -116,7 +122,7 @@ def _find_identity_problems(nodes: NodeIndex, by_node: EntriesByServer, others: 
 
 
 def _find_gaps(entries: Sequence[PoolMember], places: set[Place]) -> set[Place]:
-    """Those of the places that are a backend of this server on a load balancer that does not have it."""
+    """Return the places where a server is missing: its backends on load balancers that do not have it at all."""
     backends = {entry.backend for entry in entries}
     balancers = {entry.balancer for entry in entries}
     return {(backend, balancer) for backend, balancer in places if backend in backends and balancer not in balancers}
@@ -151,13 +157,16 @@ def find_servers_on_same_host(server: AppServer, servers: Iterable[AppServer]) -
 
 
 def _collect_hosts(server: AppServer) -> set[str]:
-    """Its host in the cluster file and in the pools, where a loopback address differs for each load balancer."""
+    """Return the hosts of a server in the cluster file and in the backends.
+
+    Loopback addresses in backends are left out, because they mean another machine on each load balancer.
+    """
     in_pools = {normalize_host(split(address)[0]) for address in {entry.address for entry in server.entries}}
     return ({normalize_host(split(server.address)[0])} | (in_pools - LOCALHOST_IPS["localhost"])) - {""}
 
 
 def _resolve_by_other_entries(entries: Sequence[PoolMember]) -> dict[str, str]:
-    """For each `name:port` that a load balancer cannot resolve, the one address that the others use for it."""
+    """Return the address that the other entries use for each `name:port` that a load balancer cannot resolve."""
     unresolved = {entry.address for entry in entries if entry.unresolved}
     addresses: defaultdict[str, set[str]] = defaultdict(set)
     for entry in entries if unresolved else ():
@@ -167,14 +176,17 @@ def _resolve_by_other_entries(entries: Sequence[PoolMember]) -> dict[str, str]:
 
 
 def _is_one_machine(nodes: NodeIndex, machines: set[str], matched: Iterable[PoolMember]) -> bool:
-    """The name means one machine, and the node was not found on another."""
+    """Whether a name means one machine, and its node was not found on another."""
     return len(machines | {nodes.get_canonical_host(entry.address) for entry in matched if entry.address}) <= 1
 
 
 def _split_by_machine(
     nodes: NodeIndex, server: str, entries: Iterable[PoolMember], taken: Mapping[str, object]
 ) -> dict[str, list[PoolMember]]:
-    """One server per machine, with the shortest unique name: `web1`, `wiki/web1`, `lb1/wiki/web1`."""
+    """Split the entries with one name into one server for each machine.
+
+    Each gets the shortest unique name: `web1`, `wiki/web1` or `lb1/wiki/web1`.
+    """
     machines: defaultdict[str, list[PoolMember]] = defaultdict(list)
     for entry in entries:
         machines[nodes.get_canonical_host(entry.address)].append(entry)

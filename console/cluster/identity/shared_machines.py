@@ -37,7 +37,10 @@ class _Destination(NamedTuple):
 
 
 def assign_machines(nodes: Sequence[NodeLine], shell_name_by_node: Mapping[str, str]) -> tuple[NodeLine, ...]:
-    """The nodes, with `machine` set where a machine has several roles, by rules 1 and 2."""
+    """Return the nodes with `machine` set where a machine has several roles.
+
+    Only the cluster file is used: the same SSH destination, or the same address (rules 1 and 2).
+    """
     destinations = {name: _parse_destination(shell_name) for name, shell_name in shell_name_by_node.items()}
     links: defaultdict[Hashable, list[str]] = defaultdict(list)
     for name, destination in destinations.items():
@@ -50,7 +53,10 @@ def assign_machines(nodes: Sequence[NodeLine], shell_name_by_node: Mapping[str, 
 
 
 class MachineTracker:
-    """Adds rules 3 to 5 to a layout. It remembers what SSH has reached, so a machine that is off keeps its nodes."""
+    """Finds further nodes that share a machine, from their hosts and services (rules 3 to 5).
+
+    It remembers what SSH has reached, so a machine that is off keeps its nodes.
+    """
 
     def __init__(self) -> None:
         self._links: set[frozenset[str]] = set()
@@ -67,7 +73,10 @@ class MachineTracker:
         self._result = None
 
     def add_machines(self, layout: Layout, hosts: Collection[HostView]) -> Layout:
-        """The same object as before, unless the layout is new or more is known about its machines."""
+        """Return the layout with all that is known about shared machines.
+
+        It is the same object as before, unless the layout is new or more is known.
+        """
         if layout is not self._layout:
             self._switch_layout(layout)
         for host in hosts:
@@ -79,7 +88,10 @@ class MachineTracker:
         return self._result
 
     def _note_instance(self, node: str, instance_id: str) -> None:
-        """A new instance is the same system after a reboot, whose other nodes may not have been read again yet."""
+        """Remember which running system a node has reached.
+
+        A new instance is the same system after a reboot, whose other nodes may not have been read again yet.
+        """
         known = self._system_by_node.get(node)
         system = self._system_by_instance.setdefault(instance_id, known or instance_id)
         if system != known:
@@ -95,7 +107,9 @@ class MachineTracker:
                     self._result = None
 
     def _switch_layout(self, layout: Layout) -> None:
-        """What is known about a node ends when its table in the cluster file changes."""
+        """Begin to use a new layout, and forget what is known about each node whose table in the cluster file has
+        changed.
+        """
         unchanged = {node.name for node in {*layout.nodes} & {*self._layout.nodes}} if self._layout else set()
         self._links = {link & unchanged for link in self._links if len(link & unchanged) > 1}
         self._system_by_node = {name: system for name, system in self._system_by_node.items() if name in unchanged}
@@ -127,7 +141,7 @@ class MachineTracker:
 
 
 def make_instance_id(machine: Machine, address: str) -> str:
-    """What rule 3 compares for the node with this address; empty if unknown.
+    """Return the ID of the running system that the node with this address has reached; empty if unknown.
 
     It includes the host name, because a new container may get the namespace number of one that has ended.
     """
@@ -138,7 +152,7 @@ def make_instance_id(machine: Machine, address: str) -> str:
 
 
 def _list_links(value_by_node: Mapping[str, str]) -> list[list[str]]:
-    """The nodes with each value that is not empty."""
+    """Return the groups of nodes that have the same value. Empty values are left out."""
     links: defaultdict[str, list[str]] = defaultdict(list)
     for name, value in value_by_node.items():
         if value:
@@ -176,7 +190,10 @@ def _is_local(host: str) -> bool:
 def _join_nodes(
     nodes: Sequence[NodeLine], links: Iterable[Iterable[str]], ssh_host_by_node: Mapping[str, str]
 ) -> tuple[NodeLine, ...]:
-    """A node without a `domain` gets that of another node of its machine."""
+    """Return the nodes with the name of their machine set, where links join them or they have several roles.
+
+    A node without a `domain` gets that of another node of its machine.
+    """
     groups = [group for group in _group_linked_nodes(nodes, links) if len(group) > 1 or len(group[0].roles) > 1]
     proposals = [_propose_name(group, ssh_host_by_node) for group in groups]
     uses = Counter(proposals)
@@ -192,7 +209,7 @@ def _join_nodes(
 
 
 def _group_linked_nodes(nodes: Sequence[NodeLine], links: Iterable[Iterable[str]]) -> Iterator[list[NodeLine]]:
-    """Each group is in the order of the cluster file."""
+    """Return the groups of nodes that the links connect, each in the order of the cluster file."""
     linked = {node.name: frozenset({node.name}) for node in nodes}
     for link in links:
         group = frozenset[str]().union(*{linked[name] for name in link})
@@ -204,7 +221,10 @@ def _group_linked_nodes(nodes: Sequence[NodeLine], links: Iterable[Iterable[str]
 
 
 def _propose_name(group: Sequence[NodeLine], ssh_host_by_node: Mapping[str, str]) -> str:
-    """The name that it already has, or else the short name of its host; empty if it only has IP addresses."""
+    """Return a name for the machine of these nodes: the one it already has, or else the short name of its host.
+
+    It is empty if the machine only has IP addresses.
+    """
     if len(group) == 1:
         return group[0].name
     if known := next((node.machine for node in group if node.machine), ""):

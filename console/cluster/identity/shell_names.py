@@ -1,4 +1,4 @@
-"""The name of a shell lists its jump hosts and then its host, as in `bastion,ops@db1:2222`."""
+"""Reads the name of a shell, which lists its jump hosts and then its host, as in `bastion,ops@db1:2222`."""
 
 from console.base.values.address import split
 

@@ -42,7 +42,7 @@ class HostFact(Immutable, kw_only=True):
     is_own_failure: bool = False
     """Whether a process has ended by an error of its own."""
     is_hidden_crash_loop: bool = False
-    """Whether a process keeps ending and being started again, as in `Clue`."""
+    """Whether a process manager within the service has started its processes again, as in `Clue`."""
     open_files_limit: int | None = None
     """The limit of open files that a process had when it ended."""
     unit_to_stop: str = ""
