@@ -58,7 +58,10 @@ class ChangeTracker:
 
 
 def _list_hidden_findings(before: Snapshot, after: Snapshot) -> list[Finding]:
-    """Losing sight of a node resolves no finding."""
+    """Return the findings that have gone only because their node cannot be read.
+
+    Losing sight of a node resolves none.
+    """
     current = {finding.key for finding in after.findings}
     gone = (finding for finding in before.findings if finding.key not in current)
     return [finding for finding in gone if is_finding_source_unreadable(finding.code, finding.subject, after)]
@@ -96,7 +99,10 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[_Difference]:
 
 
 def _mark_planned(change: TimelineEntry, lease: Lease, activity: Activity) -> TimelineEntry:
-    """A stop is planned if the change that is running stops this node: `db2: stopped by resize (ann@bastion1)`."""
+    """Return the change marked as planned, if it is the loss of a node that the running change stops.
+
+    Example: `db2: stopped by resize (ann@bastion1)`. A change of the lease itself gets the activity of its run.
+    """
     if change.kind == "lease" and change.subject == lease.run:
         return replace(change, activity=activity)
     name = change.node_name
@@ -200,7 +206,7 @@ def _describe_primary(primary: Member) -> str:
 
 
 def _diff_lease(before: Lease | None, after: Lease | None) -> Iterator[_Difference]:
-    """What another console changes; changes of this console are events of their run."""
+    """Yield the progress of another console's run. The changes of this console are events of their own run."""
     if after and not after.ours and (before is None or (before.run, before.says) != (after.run, after.says)):
         was = before.says if before and before.run == after.run else None
         yield _Difference("lease", "cluster", after.run, was, after.says, f"{after.owner}: {after.says}")

@@ -16,14 +16,14 @@ lazy from console.cluster.events.timeline_entry import TimelineEntry
 
 MAX_EVENTS = 500
 GROUPING_WINDOW_S = 10.0
-"""Changes to one subject in the same direction belong together for this long: sources are read at different times."""
+"""How long changes of one subject in the same direction belong together. Sources are read at different times."""
 SIDE_EFFECT_WINDOW_S = 30.0
-"""The same, for what follows from a change: an election may take that long."""
+"""How long the consequences of a change belong to it. An election may take that long."""
 OUT_OF_SERVICE_STATES = ("down", "unknown", "drain", "maint")
 PROBE_FINDING_CODE = "address-failing"
 FAILED_REQUEST_CODES = (PROBE_FINDING_CODE, "server-failing", "requests-failing", "no-serving-server")
 POOL_CHANGE_VERBS = {"admin": "is set to", "check": "is", "weight": "has weight"}
-"""Kinds that have a change for each entry of a server in a pool."""
+"""The verb for each kind of change that occurs once for each backend entry of a server."""
 
 
 class _Event:
@@ -119,7 +119,10 @@ def _is_probe_finding(change: TimelineEntry) -> bool:
 
 
 def _shows_same_failed_requests(parts: tuple[TimelineEntry, ...], change: TimelineEntry) -> bool:
-    """Each probe and the counters notice one fault at different moments, in any order."""
+    """Whether a change and an event are about the same failed requests.
+
+    Each probe and the counters notice one fault at different moments, in any order.
+    """
     is_server_lost = change.kind == "tolerates" and change.subject == "app_servers" and _get_direction(change) == "out"
     if not is_server_lost and change.after not in FAILED_REQUEST_CODES:
         return False
@@ -132,7 +135,10 @@ def _get_node_name(change: TimelineEntry) -> str:
 
 
 def _has_same_direction(parts: tuple[TimelineEntry, ...], change: TimelineEntry) -> bool:
-    """A loss and a return are two events: "db1 is down" takes "db1 is DOWN", but not "db1 is up"."""
+    """Whether a change goes the same way as an event.
+
+    A loss and a return are two events: "db1 is down" takes "db1 is DOWN", but not "db1 is up".
+    """
     direction = _get_direction(change)
     first = next(filter(None, map(_get_direction, parts)), "")
     if direction:
@@ -141,19 +147,19 @@ def _has_same_direction(parts: tuple[TimelineEntry, ...], change: TimelineEntry)
 
 
 def _resolves_finding(parts: tuple[TimelineEntry, ...], change: TimelineEntry) -> bool:
-    """A finding is resolved that began with this event."""
+    """Whether the change resolves a finding that began with this event."""
     if change.kind != "finding" or change.after is not None:
         return False
     return (change.subject, change.before) in ((part.subject, part.after) for part in parts if part.kind == "finding")
 
 
 def _is_symptom(change: TimelineEntry) -> bool:
-    """It follows from another change: a new Primary changes the states of members, and so does a start."""
+    """Whether a change follows from another one. A new Primary changes the states of members, and so does a start."""
     return change.kind in SIDE_EFFECT_EVENT_KINDS or (change.kind == "state" and not _get_direction(change))
 
 
 def _get_direction(change: TimelineEntry) -> str:
-    """`out` for a loss, `in` for a return, empty for neither."""
+    """Return `out` for a loss, `in` for a return, and an empty text for neither."""
     if change.kind == "state":
         serves = change.after in SERVING_STATES
         if serves == (change.before in SERVING_STATES):

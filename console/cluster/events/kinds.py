@@ -25,11 +25,11 @@ KINDS_BY_PRIORITY = (
     "config",
     "term",
 )
-"""The kind that describes an event best comes first."""
+"""The kinds in the order in which they describe an event best."""
 SIDE_EFFECT_EVENT_KINDS = ("finding", "tolerates", "term", "config")
-"""These follow from another change in the same snapshot, if there is one."""
+"""The kinds that follow from another change in the same snapshot, if there is one."""
 SERVING_STATES = ("PRIMARY", "SECONDARY", "ARBITER")
-"""States of members; a starting member passes through several others."""
+"""The states in which a member is in service. A starting member passes through several others."""
 FAILURE_STATES_BY_EVENT_KIND = {
     "health": ("down", "unknown"),
     "check": ("down", "unknown"),

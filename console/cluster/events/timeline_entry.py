@@ -14,7 +14,7 @@ class TimelineEntry(Immutable, kw_only=True):
 
     at: datetime
     kind: str
-    """As in `kinds`; or `action`, `step`, `runbook` or `journal` for what was done."""
+    """A kind of change from kinds.py; or `action`, `step`, `runbook` or `journal` for what was done."""
     tier: str
     """`app`, `balancer`, `replica_set`, `node` or `cluster`."""
     subject: str
@@ -25,14 +25,14 @@ class TimelineEntry(Immutable, kw_only=True):
     primary_gap_s: float | None = None
     """Seconds without a Primary before the present one."""
     stopped_by: str = ""
-    """Of a planned stop: the change that has stopped the node."""
+    """The change or the operator that has stopped the node; only for a planned stop."""
     operator: str = ""
-    """Empty for a change that was only observed."""
+    """Who has done it; empty for a change that was only observed."""
     run_id: str = field(default="", name="run")
     title: str = ""
     """What was done: `drain app2`."""
     activity: Activity | None = None
-    """Of what was done, and of the lease of another console."""
+    """The action, target and effect of what was done, or of the run of another console."""
     reason: str = ""
     """The operator's reason."""
     outcome: str = ""
@@ -53,7 +53,7 @@ class TimelineEntry(Immutable, kw_only=True):
 
     @property
     def is_side_effect(self) -> bool:
-        """It usually follows from a change of another node."""
+        """Whether the event usually follows from a change of another node."""
         is_role_change = self.before in SERVING_STATES and self.after in SERVING_STATES
         return is_role_change or self.kind in (*SIDE_EFFECT_EVENT_KINDS, "primary")
 
@@ -70,7 +70,7 @@ class StoredEvent(Immutable, kw_only=True):
     primary_gap_s: float | None = None
     stopped_by: str = ""
     target: str = ""
-    """Of its activity."""
+    """The target of its activity."""
 
     @classmethod
     def from_entry(cls, entry: TimelineEntry) -> StoredEvent:

@@ -45,24 +45,30 @@ class Clue(Immutable, kw_only=True):
     text: str
     """A short clause without node and time: `php8.2-fpm was restarted`."""
     at: datetime | None = None
-    """By the clock of the console; None for a present state."""
+    """When it happened, by the clock of the console; None for a present state."""
     resource: Resource | None = None
     """What is used up, or for lack of what the process ended."""
     is_own_failure: bool = False
-    """The process ended by an error of its own, and not by a signal from outside."""
+    """Whether the process ended by an error of its own, and not by a signal from outside."""
     is_running_again: bool = False
     is_hidden_crash_loop: bool = False
-    """A process manager within its service has started its processes again. With `is_own_failure`, they keep ending."""
+    """Whether a process manager within its service has started its processes again.
+
+    With `is_own_failure`, they keep ending.
+    """
     restart_count: int = 0
     """How often the process was started again automatically before this end, whether or not it runs now."""
     open_files_limit: int | None = None
     """The limit with which an ended process would start again."""
     is_main: bool = True
-    """False if it is about another unit or package of the host, which the node's programs may not use."""
+    """Whether the clue is about the node's own programs.
+
+    Otherwise it is about another unit or package of the host, which they may not use.
+    """
     change: Literal["", "start", "files"] = ""
     """`start`: a program of the node was started or reloaded. `files`: something that it then loads was changed."""
     unit_to_stop: str = ""
-    """It has a port that the node needs, and no node of the cluster uses it."""
+    """A unit that has a port which the node needs, and that no node of the cluster uses."""
 
 
 class HostClues(Immutable, kw_only=True):

@@ -9,7 +9,7 @@ from console.base.values.masking import SECRET_MASK
 from console.cluster.evidence.name_masking import UNUSUAL_WORD_PATTERN, mask_named_values
 
 COLOUR_PATTERN = re.compile(r"(?:\x1b|\\(?:x1[bB]|u001[bB]|033|e)|#033)\[[\d;]{0,40}m")
-"""Also as loggers escape it."""
+"""A colour code of a terminal, also as loggers escape it."""
 PRIVATE_KEY_PATTERN = re.compile(r"(PRIVATE KEY-----)(?:\s|\\n)*+[\w+/][\s\S]*?(?:-----END [A-Z ]++-----|\Z)")
 URL_LOGIN_PATTERN = re.compile(
     r"""(?x)(:\\?/\\?/) (?:
@@ -27,7 +27,10 @@ PASSWORD_IN_HOST_PATTERN = re.compile(
     | (?<![^\s"'\[(]) [^\s"'\[(/:]{1,128} (?=@[\w.-]{1,253}:(?!22\b)\d)
     """
 )
-"""If a password has an unescaped `@`, drivers take its end for a part of the host. Port 22 belongs to an SSH user."""
+"""The end of a password within a host name.
+
+If a password has an unescaped `@`, drivers take its end for a part of the host. Port 22 belongs to an SSH user.
+"""
 USER_OPTION_PATTERN = re.compile(r"""((?<![\w-])(?:-u|-U|--user)["']?[ =]["']?[\w.@-]++[:%])[^\s"']++""")
 LOGIN_OPTION_PATTERN = re.compile(r"""[ "'](?:-[uUD]|--user)""")
 SHORT_OPTION_PATTERN = re.compile(
@@ -42,16 +45,19 @@ PATH_PATTERN = re.compile(r"""((?:GET|HEAD|POST|PUT|PATCH|DELETE) |://[^\s/]*+)?
 SHORT_SEGMENT_PATTERN = re.compile(r"/([A-Za-z0-9]{8,15}+)(?![\w-]|\.\w)")
 SYLLABLE_PATTERN = re.compile(r"[A-Z]?[a-z]{3,}|[a-z]+|[A-Z]+?(?=[A-Z][a-z]{3}|[^A-Z]|$)|\d+")
 MIN_MEAN_SYLLABLE_LENGTH = 2.6
-"""`OAuth2Client` has 3.0, and `Xk3fQ9bTz2` has 1.0."""
+"""The mean length of syllables below which a word looks random. `OAuth2Client` has 3.0, and `Xk3fQ9bTz2` has 1.0."""
 
 
 def remove_colours(text: str) -> str:
-    """They would separate a name from its value."""
+    """Return the text without colour codes, which would separate a name from its value."""
     return COLOUR_PATTERN.sub("", text)
 
 
 def mask_credentials(text: str) -> str:
-    """To save time, a pattern is only tried on a text that has its mark."""
+    """Return the text with its passwords, keys and tokens masked.
+
+    To save time, a pattern is only tried on a text that has its mark.
+    """
     for mark, pattern in (
         ("PRIVATE KEY", PRIVATE_KEY_PATTERN),
         ("/", URL_LOGIN_PATTERN),
@@ -69,7 +75,10 @@ def mask_after_groups(found: re.Match[str]) -> str:
 
 
 def _mask_short_options(text: str) -> str:
-    """Libraries quote the whole command line of a program that has failed. With a user, any word may be a password."""
+    """Mask the passwords after options such as `-p`.
+
+    Libraries quote the whole command line of a program that has failed. With a user, any word may be a password.
+    """
     if not any(mark in text for mark in (" -", "'-", '"-')):
         return text
     has_user = LOGIN_OPTION_PATTERN.search(text)
@@ -82,7 +91,10 @@ def _mask_short_options(text: str) -> str:
 
 
 def _mask_short_tokens(found: re.Match[str]) -> str:
-    """Outside of a link, a name without capitals stays: `/dev/nvme0n1p1`."""
+    """Mask the short segments of a path that look random.
+
+    Outside of a link, a name without capitals stays, such as `/dev/nvme0n1p1`.
+    """
     link, path = found.groups("")
 
     def mask(segment: re.Match[str]) -> str:

@@ -5,11 +5,11 @@ import re
 from console.base.values.masking import SECRET_MASK
 
 QUOTE = r"""(?:\\x22|&quot;|\\*+["'])"""
-"""Also as nginx and HTML escape it."""
+"""A quotation mark, also as nginx and HTML escape it."""
 START_PATTERN = re.compile(rf"\{{\s*+(?:{QUOTE}|[\w$.-]++ ?[:=])|\[\s*+{QUOTE}|(?:Array|array|Object)\s++\(")
-"""JSON, also escaped or without quotes, and the dumps of arrays and objects."""
+"""The start of a document: JSON, also escaped or without quotes, or the dump of an array or object."""
 SYMBOL_PATTERN = re.compile(r"""(?<= )(["'])[][{},]\1(?=,? |[.\n]|$)""")
-"""A parser quotes one character: `Unclosed '{' on line 12`."""
+"""A single character that a parser quotes, as in `Unclosed '{' on line 12`."""
 TOKEN_PATTERN = re.compile(r"""\\.|"(?>(?:\\.|[^"])*)"?|'(?>(?:\\.|[^'])*)'?|[][{}()]""")
 SHAPE_PATTERN = re.compile(r"(?>(?:[\w$.?]++: |[][?{}, ])+)")
 """A query whose values have been removed already: `{login: ?}`."""
@@ -18,7 +18,7 @@ REST_PATTERN = re.compile(r"""(?m)^.*(?:\w\\?":\\?["{\[\d]|",\\?"|"\}).*""")
 
 
 def mask_documents(text: str) -> str:
-    """A document without an end takes the rest of the text."""
+    """Return the text with each document and list masked. A document without an end takes the rest of the text."""
     parts = []
     position = 0
     while start := START_PATTERN.search(text, position):
@@ -41,7 +41,11 @@ def _mask_rest(found: re.Match[str]) -> str:
 
 
 def _find_end(text: str, start: int) -> int:
-    """Where values have no plain quotes, their brackets cannot be told from those of the document."""
+    """Return the position after the document that begins at `start`.
+
+    It is the end of the text where values have no plain quotes, because their brackets cannot be told from those of the
+    document.
+    """
     if text[start].isalpha() or "&quot;" in text:
         return len(text)
     depth = 0

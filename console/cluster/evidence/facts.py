@@ -13,7 +13,7 @@ CHANGE_TIME = timedelta(minutes=10)
 """How long before a fault a change is "just before" it."""
 CLOCK_TOLERANCE = timedelta(seconds=2)
 EFFECT_RESOURCES = (Resource.WORKERS, Resource.CPU)
-"""These also run out as an effect of other faults."""
+"""The resources that also run out as an effect of other faults."""
 
 
 def list_facts(fault: Fault, reports: Mapping[str, NodeReport]) -> list[HostFact]:
@@ -71,12 +71,15 @@ def has_newer_files(report: NodeReport, fault: Fault, balancer: Balancer | None)
 
 
 def is_earlier_fault(clue: Clue, fault: Fault) -> bool:
-    """A process that ended before this fault began, and that runs again, neither explains nor dates it."""
+    """Whether a process ended before this fault began, and runs again. That neither explains nor dates the fault."""
     return clue.is_running_again and clue.at is not None and clue.at < fault.onset and fault.is_time_known
 
 
 def _may_explain(clue: Clue) -> bool:
-    """Another unit that has just failed may be needed by the node; a full /boot is not."""
+    """Whether a clue can be the cause of a fault.
+
+    Another unit that has just failed may be needed by the node; a full /boot is not.
+    """
     return clue.kind is not ClueKind.CHANGE and (clue.is_main or clue.at is not None)
 
 

@@ -20,7 +20,10 @@ from console.cluster.evidence.masking import mask_log_text
 MAX_SHOWN_LINES = 40
 MAX_LINE_LENGTH = 200
 MAX_COMPARED_LINES = 2000
-"""From the first change to the last. The time of a comparison can grow with the square of this number."""
+"""The most lines from the first change to the last that are compared.
+
+The time of a comparison can grow with the square of this number.
+"""
 SECRET_NAME_PATTERN = re.compile(
     r"(?i)(?:key|(?<!proxy_)(?<!cgi_)(?<!proxy)pass|pwd|secret|token|salt|pepper|credential|auth|dsn|hash|psk|webhook)"
     r"""[\w.-]*+["'\]]*+\s*+(?:=>|[:=,(>])?+\s*+"""
@@ -30,13 +33,16 @@ SETTING_PATTERN = re.compile(r"""[\w.-]{1,40}=[^=]|"[\w.-]{1,40}":|[\w.-]{1,40}:
 EMPTY_VALUE_PATTERN = re.compile(r"[|>\[{(\\+-]*")
 OPEN_QUOTE_PATTERN = re.compile(r"""("{3}|'{3}|"(?!"{2})|'(?!'{2}))(?!.*\1)""")
 VALUE_STARTS = ("- ", '"', "'", "<![CDATA[")
-"""Below a name without a value, such a line has that value, even if it is not indented."""
+"""The beginnings of a line that has the value of the name above it, even if it is not indented."""
 VALUE_ATTRIBUTE_PATTERN = re.compile(r"""(?i)\bvalue["']?\s*[=:]\s*""")
-"""It may come before the name, as in `<add value="abc" key="password"/>`."""
+"""An attribute with a value, which may come before the name, as in `<add value="abc" key="password"/>`."""
 
 
 def list_changed_lines(before: bytes, after: bytes, secrets: Collection[str] = ()) -> tuple[str, ...]:
-    """Each has `-` or `+`, and its number in its version. Without lines to show, one sentence says why."""
+    """Return the changed lines, masked, each with `-` or `+` and its number in its version.
+
+    Without lines to show, one sentence says why.
+    """
     old = _split_text(before)
     new = _split_text(after)
     if old is None or new is None:

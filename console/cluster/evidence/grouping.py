@@ -17,7 +17,10 @@ GroupKey = tuple[str, str, str]
 
 
 def make_group_key(entry: LogEntry) -> GroupKey:
-    """The requested path is a value too: a scanner asks for another missing file each time."""
+    """Return the key that is equal for entries with the same message, apart from its values.
+
+    The requested path is a value too, because a scanner asks for another missing file each time.
+    """
     path = entry.request.partition(" ")[2].lstrip("/")
     message = entry.message.replace(f"/{path}", "/#") if path else entry.message
     return entry.source, entry.code, _replace_values(message)

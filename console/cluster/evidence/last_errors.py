@@ -22,9 +22,9 @@ from console.cluster.evidence.log_entries import PROBLEM_LEVELS, LogEntry
 from console.cluster.evidence.reports import ErrorTally
 
 CLOSE_TIME = timedelta(seconds=12)
-"""Most faults are noticed within this time, and a failing process ends within it."""
+"""The time within which most faults are noticed, and a failing process ends."""
 SAME_FAILURE_TIME = timedelta(seconds=3)
-"""The entries of one failure are no further apart."""
+"""The longest time between the entries of one failure."""
 
 
 class ProcessEnd(Immutable, kw_only=True):
@@ -35,14 +35,14 @@ class ProcessEnd(Immutable, kw_only=True):
     program: str = ""
     """Its name, if the host has reported the end."""
     is_own_failure: bool | None = None
-    """None if only its closed port shows the end."""
+    """Whether it ended by an error of its own; None if only its closed port shows the end."""
     restart_count: int = 0
 
 
 def select_last_errors(
     end: ProcessEnd, newest_entries: Mapping[GroupKey, LogEntry], keys_in_own_log: Collection[GroupKey]
 ) -> list[GroupKey]:
-    """Of the errors of its node that are new."""
+    """Return the errors with which a process has ended, from among the new errors of its node."""
     entries = {key: entry for key, entry in newest_entries.items() if _may_explain(entry, end)}
     own_errors = {key: entry for key, entry in entries.items() if key in keys_in_own_log and entry.level != "warning"}
     if end.restart_count and own_errors:

@@ -8,14 +8,14 @@ from console.base.values.immutable import Immutable
 Level = Literal["fatal", "error", "warning", "info", "debug"]
 """The severity of an entry."""
 PROBLEM_LEVELS: tuple[Level, ...] = ("fatal", "error", "warning")
-"""The most severe first."""
+"""The levels that report a problem, the most severe first."""
 
 
 class LogEntry(Immutable, kw_only=True):
     """One entry of a log, which may have several lines. Its texts are masked before the console uses them."""
 
     at: datetime
-    """In UTC and by the clock of the console, whatever the time zone and the clock of the host are."""
+    """When it was logged: in UTC and by the clock of the console, whatever the host's time zone and clock are."""
     level: Level
     source: str
     """The program that wrote the message: `PHP` for a message of PHP in the log of nginx."""
@@ -32,7 +32,10 @@ class LogEntry(Immutable, kw_only=True):
     client: str = ""
     """The address from which that request came."""
     is_routine: bool = False
-    """By its format, it only says what the console sees by itself: a change of state, or the status of a request."""
+    """Whether, by its format, it only says what the console sees by itself.
+
+    That is a change of state, or the status of a request.
+    """
 
     @property
     def is_problem(self) -> bool:
@@ -48,9 +51,9 @@ class LogExcerpt(Immutable, kw_only=True):
     location: str
     """Its file, unit or container. It identifies the log on its node."""
     entries: tuple[LogEntry, ...] = ()
-    """The oldest first."""
+    """The entries that were read, the oldest first."""
     complete_since: datetime | None = None
-    """Because of a limit, requested entries before this time are missing; None if none is."""
+    """The time before which requested entries are missing because of a limit; None if none is missing."""
     skipped_bytes: int = 0
     """How much was left out, where that is known."""
     position: str = ""

@@ -22,18 +22,18 @@ MAX_TEXT_LENGTH = 8000
 MAX_MESSAGE_LENGTH = 500
 MAX_FIELD_LENGTH = 200
 MIN_SECRET_PART_LENGTH = 6
-"""A shorter beginning or end of a secret is also found in ordinary words."""
+"""The shortest beginning or end of a secret that is masked. A shorter one is also found in ordinary words."""
 CUT_PATTERN = re.compile(r"""$|["'\n…]|\.\.\.""")
 """What follows the place where a program has cut a text."""
 INVALID_BYTES = {0xDC00 + byte: f"\\x{byte:02x}" for byte in range(0x80, 0x100)}
-"""As the error handler `surrogateescape` decodes them."""
+"""The printable form of each invalid byte, by the character that the error handler `surrogateescape` gives it."""
 
 ARGUMENTS_PATTERN = re.compile(r"((?:\(\d++\)|\[internal function\]): [^\s(]++|PHP ++\d++\. [^\s(]++)\((?!\)).*")
 CUT_ARGUMENTS_PATTERN = re.compile(r"\A[^'(\n]*+'(?:, .*)?\)$", re.MULTILINE)
 DUPLICATE_KEY_PATTERN = re.compile(r"(?m)(dup key: |Duplicate entry |Key \([^()]*+\)=).*?(?= in [^\s:]++:\d++$|$)")
 ENCODED_URL_PATTERN = re.compile(r"""(?i)(%3A%2F%2F)[^\s"']++""")
 QUERY_PATTERN = re.compile(r"\?(?<=\S\?)\S++|#(?<=[a-z/]#)(?=[A-Za-z/])\S++")
-"""Also the fragment of a URL."""
+"""The query of a URL, or its fragment."""
 CLOSING_PUNCTUATION = "\"'`)]},;:"
 HEADER_PATTERN = re.compile(r"""(?i)((?:authorization|cookie)["'\]]? ?(?:=>|[:=]) ?).+|(bearer )[\w.~+/=-]{8,}""")
 SECRET_NAMES = (*PASSWORD_NAMES, *TOKEN_NAMES, "-key")
@@ -116,7 +116,10 @@ def _shorten(text: str, limit: int) -> str:
 
 @lru_cache(maxsize=8)
 def _list_encoded_forms(secrets: tuple[str, ...]) -> list[str]:
-    """The longest first, because one may contain another."""
+    """Return each secret as it is, and as URLs and JSON encode it.
+
+    The longest comes first, because one may contain another.
+    """
     forms = set()
     for secret in filter(None, secrets):
         raw = secret.encode(errors="replace")
@@ -126,7 +129,7 @@ def _list_encoded_forms(secrets: tuple[str, ...]) -> list[str]:
 
 
 def _mask_secret(text: str, secret: str) -> str:
-    """Also its beginning before a cut, and its end at the start of the text."""
+    """Mask a secret, and also its beginning before a cut, and its end at the start of the text."""
     text = text.replace(secret, SECRET_MASK)
     if secret[:MIN_SECRET_PART_LENGTH] in text or secret[-MIN_SECRET_PART_LENGTH:] in text:
         for length in range(len(secret) - 1, MIN_SECRET_PART_LENGTH - 1, -1):
@@ -144,7 +147,10 @@ def _mask_query(found: re.Match[str]) -> str:
 
 
 def _mask_path_segment(found: re.Match[str]) -> str:
-    """The name of a file often has a long number, such as `collection-7-1234567890123.wt`, and is no token."""
+    """Mask a segment of a path if it looks like a token.
+
+    The name of a file often has a long number, such as `collection-7-1234567890123.wt`, and is no token.
+    """
     segment, extension = found.groups()
     is_token = _looks_random(segment) or (not extension and UNBROKEN_PATTERN.search(segment))
     return f"/{SECRET_MASK}" if is_token else found.group()
@@ -155,7 +161,10 @@ def _mask_long_word(found: re.Match[str]) -> str:
 
 
 def _looks_random(word: str) -> bool:
-    """Names such as `OAuth2AuthenticationException` change less often between digits, capitals and small letters."""
+    """Whether a word looks like a token.
+
+    Names such as `OAuth2AuthenticationException` change less often between digits, capitals and small letters.
+    """
     return len(DIGIT_BEFORE_LETTER_PATTERN.findall(word)) >= 2 or len(SHORT_SYLLABLE_PATTERN.findall(word)) >= 3
 
 
@@ -165,7 +174,8 @@ LINE_RULES: tuple[Rule, ...] = (
     (("dup", "key ("), DUPLICATE_KEY_PATTERN, mask_after_groups),
     (("authorization", "cookie", "bearer"), HEADER_PATTERN, mask_after_groups),
 )
-"""They come first, because another rule could mask the word by which they find a secret."""
+"""The rules that are applied before WORD_RULES, because another rule could mask the word by which they find a secret.
+"""
 WORD_RULES: tuple[Rule, ...] = (
     (("%3a%2f%2f",), ENCODED_URL_PATTERN, mask_after_groups),
     (("?", "://"), QUERY_PATTERN, _mask_query),

@@ -23,14 +23,17 @@ NAME_MARKS = (
     *("pass", "pw", "secret", "token", "key", "api", "master", "sess"),
     *("cred", "pin", "otp", "psk", "auth", "signature"),
 )
-"""Each of the names above has one of them."""
+"""Parts of words, of which each of the names above has one."""
 MARK_PATTERN = re.compile(rf"(?:{'|'.join(NAME_MARKS)})[\w./-]*+")
 NAME_PART_PATTERN = re.compile(r"[\w./-]++")
 QUALIFIER_PATTERN = re.compile(r"_?(?:confirm|confirmation|repeat|repeated|again|hash|new|old|plain|value|base|\d)$")
-"""`password_confirmation` is a password, but `PasswordException` is none."""
+"""An ending after which a name still marks a secret.
+
+`password_confirmation` is a password, but `PasswordException` is none.
+"""
 PLACE_NAMES = ("file", "path", "dir")
 WORD_BORDER_PATTERN = re.compile(r"(?<=[a-z])(?=Pass|Hash)|[ -]")
-"""Not before each capital: the error `DuplicateKey` is no key."""
+"""The border between two words of a name. It is not before each capital, because the error `DuplicateKey` is no key."""
 
 QUOTE = r"""(?:\\x22|&quot;|%22|\\{0,7}["'])"""
 NAME_PATTERN = re.compile(
@@ -42,7 +45,10 @@ NAME_PATTERN = re.compile(
 )
 SYSTEM_ERROR = f"(?i:{'|'.join(re.escape(os.strerror(number)) for number in errno.errorcode)})"
 NO_VALUE_PATTERN = re.compile(rf"{SYSTEM_ERROR}|(?:YES|NO)\)|(?<=NOPASSWD: )|\{{[ *]")
-"""MySQL writes `(using password: YES)`. A sudo rule is no secret either, and documents have their own masking."""
+"""What follows the name of a secret, but is not its value.
+
+MySQL writes `(using password: YES)`. A sudo rule is no secret either, and documents have their own masking.
+"""
 SENTENCE_PATTERN = re.compile(r"(?:[A-Z][a-z/-]++|the|a|an|it|no|not|cannot) [a-z]")
 QUOTED_PATTERN = re.compile(rf"({QUOTE})(?>\\.|.)*?(?:(\1)(?!\w)|$)", re.MULTILINE)
 WORD = r'(?>(?:[^\s"]|"(?=\S))+)'
@@ -50,7 +56,7 @@ WORD_PATTERN = re.compile(WORD)
 NEXT_PART = rf"[\w-]++[:=]|in /|[(\[{{]|{SYSTEM_ERROR}"
 PHRASE_PATTERN = re.compile(rf"{WORD}(?>(?: ++(?!{NEXT_PART}){WORD})*)")
 UNUSUAL_WORD_PATTERN = re.compile(r"""["']?+(?![-/.$(\[{])(?=\S{0,64}[\d!#%&*+@^])[^\s/:=]{6}(?![^\s=]{0,64}[=:]\w)""")
-"""It has a digit or a symbol, but is no path, option, address or setting."""
+"""A word that has a digit or a symbol, but is no path, option, address or setting."""
 
 
 class NameKind(Enum):
@@ -58,11 +64,11 @@ class NameKind(Enum):
 
     PASSWORD = auto()
     TOKEN = auto()
-    """Its value has no spaces, so a sentence after it stays."""
+    """A name whose value has no spaces, so a sentence after it stays."""
     AMBIGUOUS = auto()
-    """It is also an ordinary word: `the checks did not pass: timeout`."""
+    """A name that is also an ordinary word: `the checks did not pass: timeout`."""
     COMPOUND = auto()
-    """It may also be a class or a host, so only an assignment counts: `passwordSalt=…`."""
+    """A name that may also be a class or a host, so only an assignment counts: `passwordSalt=…`."""
 
 
 def mask_named_values(text: str) -> str:
@@ -77,7 +83,7 @@ def mask_named_values(text: str) -> str:
 
 
 def _find_names(text: str) -> Iterator[re.Match[str]]:
-    """To save time, only the words with a mark are examined."""
+    """Yield the words that may be the name of a secret. To save time, only the words with a mark are examined."""
     lowered = text.encode("ascii", "replace").decode().lower()  # `lower` alone can change the length
     if any(mark in lowered for mark in NAME_MARKS):
         backwards = lowered[::-1]

@@ -15,11 +15,14 @@ Occurrences = Sequence[tuple[datetime, int]]
 
 MIN_GROWTH_FACTOR = 5
 MIN_REPEATS = 3
-"""Fewer entries can be chance."""
+"""The entries that an error needs to count as repeated. Fewer can be chance."""
 MIN_RATE_PERIOD = timedelta(seconds=5)
 MIN_PAUSE = timedelta(seconds=30)
 RECURRENCE_PERIOD = timedelta(minutes=1)
-"""Without it, any rare error would recur during a long fault."""
+"""The time within which an error must be repeated to recur.
+
+Without it, any rare error would recur during a long fault.
+"""
 
 
 def is_new(occurrences: Occurrences, onset: datetime, now: datetime) -> bool:
@@ -30,7 +33,7 @@ def is_new(occurrences: Occurrences, onset: datetime, now: datetime) -> bool:
 
 
 def find_latest_beginning(occurrences: Occurrences) -> datetime:
-    """When it has begun, or last returned after a pause that is far longer than all pauses since."""
+    """Return when an error has begun, or last returned after a pause that is far longer than all pauses since."""
     longest_pause = timedelta()
     later_count = 0
     for (later, number), (earlier, _) in pairwise(reversed(occurrences)):
@@ -44,7 +47,7 @@ def find_latest_beginning(occurrences: Occurrences) -> datetime:
 
 
 def recurs_until(occurrences: Occurrences, at: datetime) -> bool:
-    """Whether it is logged again and again, and has by this time not been missing for far longer than ever before."""
+    """Whether an error is logged again and again, and by this time has not been missing for far longer than before."""
     if _count_busiest_period(occurrences, RECURRENCE_PERIOD) < MIN_REPEATS:
         return False
     if not any(earlier < later < earlier + MIN_PAUSE for (earlier, _), (later, _) in pairwise(occurrences)):
@@ -54,7 +57,7 @@ def recurs_until(occurrences: Occurrences, at: datetime) -> bool:
 
 
 def split_at(occurrences: Occurrences, at: datetime) -> tuple[Occurrences, Occurrences]:
-    """Those before this time, and the others."""
+    """Return the occurrences before this time, and the others."""
     index = bisect_left(occurrences, at, key=itemgetter(0))
     return occurrences[:index], occurrences[index:]
 
@@ -64,7 +67,10 @@ def count(occurrences: Occurrences) -> int:
 
 
 def _has_multiplied(before: Occurrences, since: Occurrences, onset: datetime, now: datetime) -> bool:
-    """It is compared with the busiest earlier period of the same length, because traffic varies, and jobs recur."""
+    """Whether an error is far more frequent since the onset than before.
+
+    It is compared with the busiest earlier period of the same length, because traffic varies, and jobs recur.
+    """
     length = max(MIN_RATE_PERIOD, now - onset)
     known_length = max(MIN_RATE_PERIOD, onset - before[0][0])
     earlier = _count_busiest_period(before, length) * max(1.0, length / known_length)
@@ -85,7 +91,10 @@ def _count_busiest_period(occurrences: Occurrences, length: timedelta) -> int:
 
 
 def _has_returned(before: Occurrences, since: Occurrences) -> bool:
-    """The same fault may have happened a few times already. What has come and gone more often is steady."""
+    """Whether an error has come back after an unusual pause.
+
+    The same fault may have happened a few times already. What has come and gone more often is steady.
+    """
     usual_pause = max(MIN_PAUSE, MIN_GROWTH_FACTOR * _find_longest_pause(since[: 2 * MIN_REPEATS]))
     earlier_returns = sum(later - earlier >= usual_pause for (earlier, _), (later, _) in pairwise(before))
     is_lasting = len(since) >= MIN_REPEATS

@@ -24,7 +24,10 @@ OMISSION_MARK = "(left out)"
 HEALTH_ERROR_PATTERN = re.compile(r"(?<=\berror: ).*", re.DOTALL)
 PAGE_TITLE_PATTERN = re.compile(r'".*"')
 LIMITED_CLIENT_PATTERN = re.compile(r"(?<=limit the requests of )\S+")
-"""A recorded next step has only its words, and can be older than the evidence beside it."""
+"""The client that a next step names.
+
+A recorded step has only its words, and can be older than the evidence beside it.
+"""
 
 
 def omit_quotes[ValueT](value: ValueT) -> ValueT:

@@ -40,16 +40,22 @@ from console.cluster.evidence.scope import Scope
 from console.cluster.snapshot.evidence import Quote
 
 DETECTION_TIME = timedelta(seconds=30)
-"""Health checks and counters need up to this long to notice a fault."""
+"""The longest time that health checks and counters need to notice a fault."""
 SLOW_DETECTION_TIME = timedelta(minutes=2)
-"""With few requests they need longer. An error from this time counts only if the peers do not have it."""
+"""The longest time that they need with few requests.
+
+An error from this time counts only if the peers do not have it.
+"""
 MIN_QUIET_TIME = timedelta(minutes=1)
-"""An error has begun only if its log is known for this long before it."""
+"""How long before an error its log must be known, for the error to count as having begun."""
 RECENT_TIME = timedelta(hours=1)
 MAX_SECONDS_WITH_ERROR_PER_START = 4
-"""The workers of one start log the same error at slightly different times."""
+"""In how many different seconds one start can log an error. Its workers log it at slightly different times."""
 MAX_EXPECTED_ERRORS_PER_S = 1.0
-"""However many requests fail: only a few nodes are asked, and log services limit their rate."""
+"""The highest rate of errors that is expected, however many requests fail.
+
+Only a few nodes are asked, and log services limit their rate.
+"""
 
 
 class Fault(Immutable, kw_only=True):
@@ -59,14 +65,17 @@ class Fault(Immutable, kw_only=True):
     noticed_at: datetime
     """When it was noticed, or when its process ended."""
     is_time_known: bool
-    """False if it was there when the console started."""
+    """Whether it is known when the fault began; False if it was there when the console started."""
     ends: tuple[ProcessEnd, ...] = ()
     failing_at: datetime | None = None
     """When clients last failed on its nodes. Errors cease after that, as in a drain, although nothing is repaired."""
     failures_per_s: float | None = None
     return_count: int = 0
     first_noticed_at: datetime | None = None
-    """Of a fault that has returned; `noticed_at` is then its latest return, which may have another cause."""
+    """When a fault that has returned was first noticed.
+
+    `noticed_at` is then its latest return, which may have another cause.
+    """
     now: datetime
 
     @property
@@ -75,7 +84,10 @@ class Fault(Immutable, kw_only=True):
 
     @property
     def has_ended_repeatedly(self) -> bool:
-        """The reason for one end is logged once. That for a series of failed starts is logged with each of them."""
+        """Whether a process is in a crash loop.
+
+        The reason for one end is logged once. That for a series of failed starts is logged with each of them.
+        """
         return any(end.restart_count >= novelty.MIN_REPEATS for end in self.ends)
 
 
@@ -86,18 +98,21 @@ class Rank(NamedTuple):
     is_routine: bool
     is_on_peers: bool
     is_about_other_node: bool
-    """A load balancer that gets no answer knows less than the server that gives none."""
+    """Whether the error is about another node.
+
+    A load balancer that gets no answer knows less than the server that gives none.
+    """
     is_warning: bool
     is_old: bool
     is_rare: bool
     distance_s: float
-    """From the beginning of the fault; 0 if it is close."""
+    """The time between the error and the beginning of the fault; 0 if they are close."""
     first_at: datetime
-    """A cause precedes its effects."""
+    """When it was first logged. A cause precedes its effects."""
 
 
 class _NewError(NamedTuple):
-    """One that passes rule 1."""
+    """An error that began or multiplied with the fault."""
 
     rank: Rank
     quote: Quote
@@ -105,7 +120,10 @@ class _NewError(NamedTuple):
 
 
 class QuoteChooser:
-    """Applies the rules to the reports of the nodes. `find_node` gives the name of the node at an address, if any."""
+    """Chooses the quotes for one fault from the reports of the nodes.
+
+    `find_node` gives the name of the node at an address, if any.
+    """
 
     def __init__(self, fault: Fault, reports: Mapping[str, NodeReport], find_node: Callable[[str], str]) -> None:
         self._fault = fault
@@ -114,7 +132,10 @@ class QuoteChooser:
         self._find_node = find_node
 
     def list_quotes(self, *, with_weak_ones: bool) -> list[Quote]:
-        """The best first. A routine or doubtful error is quoted only `with_weak_ones`, and if there is no other."""
+        """Return the quotes, the best first.
+
+        A routine or doubtful error is quoted only `with_weak_ones`, and if there is no other.
+        """
         judged = {key: self._judge(key, tallies) for key, tallies in self._group_tallies().items()}
         errors = {key: error for key, error in judged.items() if error}
         last_errors = self._find_last_errors(errors)
@@ -125,7 +146,10 @@ class QuoteChooser:
         return [error.quote for error in ranked[:1] if with_weak_ones]
 
     def _find_last_errors(self, errors: Mapping[GroupKey, _NewError]) -> dict[GroupKey, _NewError]:
-        """They are ranked by their order in the last failure, which their first times do not show in a crash loop."""
+        """Return the errors with which processes have ended.
+
+        They are ranked by their order in the last failure, which their first times do not show in a crash loop.
+        """
         last_errors = {}
         for end in self._fault.ends:
             report = self._reports[end.node]
@@ -161,7 +185,7 @@ class QuoteChooser:
         return next((entry for entry in recent if self._find_node(entry.peer) in self._scope.affected), None)
 
     def _judge(self, key: GroupKey, tallies: Mapping[str, ErrorTally]) -> _NewError | None:
-        """None if the error is not new."""
+        """Return the error with its rank and its quote; None if it is not new."""
         fault = self._fault
         if max(tally.newest.at for tally in tallies.values()) < fault.noticed_at - RECENT_TIME:
             return None
@@ -225,7 +249,10 @@ class QuoteChooser:
         return _NewError(rank, quote, not is_consequence and self._recurs_with_failures(node, entry, since))
 
     def _is_on_remaining_node(self, quote: Quote) -> bool:
-        """The remaining nodes miss a process that has ended, or get its clients, and so have more warnings."""
+        """Whether a process has ended, and the quote comes from other nodes too.
+
+        These miss that process, or get its clients, and so have more warnings.
+        """
         ended = {end.node for end in self._fault.ends}
         return bool(ended) and not ended.issuperset(quote.nodes)
 
@@ -246,7 +273,10 @@ class QuoteChooser:
         return novelty.recurs_until(occurrences, min(until, read_at))
 
     def _is_as_frequent_as_failures(self, occurrences: Occurrences) -> bool:
-        """At least half as frequent, because the two rates are not from exactly the same time."""
+        """Whether an error is logged at least half as often as requests fail.
+
+        Half is enough, because the two rates are not from exactly the same time.
+        """
         newest_at = occurrences[-1][0]
         period = min(DETECTION_TIME, newest_at - occurrences[0][0])
         count = novelty.count(novelty.split_at(occurrences, newest_at - period)[1])
@@ -272,7 +302,10 @@ class QuoteChooser:
     def _find_onset_of_repeated_crash(
         self, occurrences: Occurrences, entry: LogEntry, is_on_peers: bool
     ) -> datetime | None:
-        """A process that ends again has the same last errors, which are then no longer new."""
+        """Return the onset of an error that a process logs each time it ends; None for other errors.
+
+        A process that ends again has the same last errors, which are then no longer new.
+        """
         onset = self._fault.noticed_at - CLOSE_TIME
         if not self._fault.ends or is_on_peers or entry.request or occurrences[-1][0] < onset:
             return None
@@ -291,7 +324,10 @@ class QuoteChooser:
                 yield peer, novelty.MIN_GROWTH_FACTOR * self._count_on(peer, key, since) > own_count
 
     def _is_new_on_peers(self, key: GroupKey, onset: datetime) -> bool:
-        """They may be about to fail too. What healthy nodes have had all along explains nothing."""
+        """Whether the error is new on each peer that has it.
+
+        Such peers may be about to fail too, whereas what they have had all along explains nothing.
+        """
         tallies = filter(None, (self._reports[peer].tallies.get(key) for peer in self._scope.peers))
         return all(novelty.is_new(tally.occurrences, onset, self._fault.now) for tally in tallies)
 
@@ -314,13 +350,19 @@ def _find_entry_of_end(tally: ErrorTally, end: ProcessEnd) -> LogEntry:
 
 
 def _may_come_with_each_start(occurrences: Occurrences, ends: Iterable[ProcessEnd]) -> bool:
-    """An error that was logged far more often than all its processes were started is older than the crash loop."""
+    """Whether an error is rare enough to come from the starts of a crash loop.
+
+    One that was logged far more often than all its processes were started is older than the loop.
+    """
     _, recent = novelty.split_at(occurrences, novelty.find_latest_beginning(occurrences))
     start_count = sum(end.restart_count + 1 for end in ends if end.restart_count)
     return len(recent) <= MAX_SECONDS_WITH_ERROR_PER_START * start_count
 
 
 def _is_side_effect(error: _NewError, best: _NewError) -> bool:
-    """A fault multiplies the warnings of other programs and nodes, such as those about clients that give up."""
+    """Whether an error is only a warning of another program or node than the best quote.
+
+    A fault multiplies such warnings, for example those about clients that give up.
+    """
     is_from_same_program = error.quote.source == best.quote.source and set(error.quote.nodes) <= set(best.quote.nodes)
     return error.rank.is_warning and not is_from_same_program

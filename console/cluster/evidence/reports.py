@@ -20,20 +20,20 @@ MAX_EXACT_TIMES = 100
 MAX_PEERS = 20
 MIN_SLOW_OPERATION_S = 0.2
 STATE_LIFETIME = timedelta(seconds=20)
-"""A measured state stays this long, because one reading can fall between two slow operations or two full queues."""
+"""How long a measured state is kept. One reading can fall between two slow operations or two full queues."""
 
 
 class ErrorTally:
-    """When one node has logged one kind of error."""
+    """The times at which one node has logged one kind of error."""
 
     def __init__(self, entry: LogEntry, location: str) -> None:
         self.newest = entry
         self.location = location
         self.request = entry.request
-        """Empty if the requests differ."""
+        """The request that all entries are about; empty if the requests differ."""
         self.newest_by_peer: dict[str, LogEntry] = {}
         self.exact_times: deque[datetime] = deque(maxlen=MAX_EXACT_TIMES)
-        """Of the newest entries. A cause and its effects are often logged in the same second."""
+        """The exact times of the newest entries. A cause and its effects are often logged in the same second."""
         self._count_by_second: Counter[datetime] = Counter()
 
     @property
@@ -59,7 +59,7 @@ class ErrorTally:
             self._merge_closest_times()
 
     def _merge_closest_times(self) -> None:
-        """The total, the first and last time, and the long pauses stay."""
+        """Join the closest times, to save memory. The total, the first and last time, and the long pauses stay."""
         times = sorted(self._count_by_second)
         pairs = sorted(zip(times[::2], times[1:-1:2], strict=False), key=lambda pair: pair[1] - pair[0])
         for earlier, later in pairs[: MAX_TIMES // 4]:
@@ -71,18 +71,18 @@ class NodeReport:
 
     def __init__(self) -> None:
         self.tallies: dict[GroupKey, ErrorTally] = {}
-        """In the order in which they were first logged."""
+        """Each kind of error, in the order in which they were first logged."""
         self.logs: dict[str, LogExcerpt] = {}
-        """By location: the result of the latest read, without entries."""
+        """The result of the latest read of each log, without entries, by location."""
         self.positions: dict[str, str] = {}
         self.known_since: dict[str, datetime | None] = {}
-        """By location: how far back the first read has reached; None if it was complete."""
+        """How far back the first read of each log has reached, by location; None if it was complete."""
         self.logs_read_at: datetime | None = None
         self.requests: deque[LogEntry] = deque(maxlen=MAX_TIMES)
         """The newest entries on slow or failed requests, without their texts."""
         self.clue_problem = ""
         self.slow_operation_count = 0
-        """The most that have run at the same time."""
+        """The most slow operations that have run at the same time."""
         self._events: list[Clue] = []
         self._states: dict[tuple[object, ...], tuple[datetime, Clue]] = {}
 
@@ -134,7 +134,10 @@ class NodeReport:
             self.requests.append(replace(entry, text="", message=""))
 
     def _drop_rare_errors(self) -> None:
-        """Old single entries go first: a forgotten steady error would seem new at its next entry."""
+        """Limit the number of tallies.
+
+        Old single entries go first, because a forgotten steady error would seem new at its next entry.
+        """
         by_importance = sorted(self.tallies.items(), key=lambda item: (item[1].count > 1, item[1].newest.at))
         newest = {key for key, _ in sorted(by_importance, key=lambda item: item[1].newest.at)[-MAX_TALLIES // 2 :]}
         for key in [key for key, _ in by_importance if key not in newest][: -MAX_TALLIES // 2]:
@@ -146,7 +149,10 @@ class NodeReport:
 
 
 def _describe_operations(operations: list[RunningOperation], now: datetime) -> Clue:
-    """`4 find operations on shop.history (COLLSCAN) run for up to 2.1 s`, without any value of their queries."""
+    """Return a clue on slow operations of one kind, without any value of their queries.
+
+    Example: `4 find operations on shop.history (COLLSCAN) have run for up to 2.1 s`.
+    """
     longest = max(operations, key=lambda operation: operation.duration_s)
     number = len(operations)
     plan = f" ({longest.plan.partition(' ')[0]})" if longest.plan else ""

@@ -27,7 +27,10 @@ MIN_REQUEST_COUNT = 20
 def find_heavy_requests(
     fault: Fault, facts: Sequence[HostFact], snapshot: Snapshot, reports: Mapping[str, NodeReport]
 ) -> HeavyRequests | None:
-    """From the logs of the load balancers, because only these have the addresses of the clients."""
+    """Return the path and the client that most slow or failing requests have; None if nothing stands out.
+
+    They come from the logs of the load balancers, because only these have the addresses of the clients.
+    """
     is_partial = len(fault.scope.affected) > 1 and snapshot.availability.requests.result is not SuccessState.NO
     if not is_partial and all(fact.resource != Resource.WORKERS for fact in facts):
         return None
@@ -61,11 +64,14 @@ def list_request_facts(heavy: HeavyRequests | None, snapshot: Snapshot) -> Itera
 
 
 def _find_majority(values: Sequence[str]) -> str:
-    """Empty if no value has more than half."""
+    """Return the value that makes up more than half of the values; empty if there is none."""
     return next((value for value, count in Counter(values).most_common(1) if 2 * count > len(values)), "")
 
 
 def _is_new(request: str, entries: Sequence[LogEntry], fault: Fault) -> bool:
-    """A console that was opened during the fault cannot compare."""
+    """Whether a request is new with the fault.
+
+    A console that was opened during the fault cannot compare, and takes it as new.
+    """
     occurrences = sorted(Counter(entry.at for entry in entries if entry.request == request).items())
     return not fault.is_time_known or novelty.is_new(occurrences, fault.onset, fault.now)

@@ -28,7 +28,10 @@ class Scope(Immutable, kw_only=True):
     """Nodes of other tiers that work for the peers: only what they log about an affected node counts."""
     unasked_count: int = 0
     is_primary: bool = False
-    """The affected node does work that its peers do not, so it also has warnings that they do not."""
+    """Whether the affected node is the Primary.
+
+    It does work that its peers do not, so it also has warnings that they do not.
+    """
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -73,7 +76,11 @@ def may_affect(target: str, scope: Scope, snapshot: Snapshot) -> bool:
 
 
 def _choose_for_balancer(balancer: Balancer, snapshot: Snapshot) -> Scope:
-    """Hosts of a virtual address have clients at different times, so their ordinary errors cannot be compared."""
+    """Return the scope for a finding on a load balancer.
+
+    One that is up and has a virtual address gets no peers: such hosts have clients at different times, so their
+    ordinary errors cannot be compared.
+    """
     if balancer.failover and balancer.health is Health.UP:
         return Scope(affected=(balancer.name,))
     peers = (peer.name for peer in snapshot.managed_balancers)
@@ -90,7 +97,10 @@ def _choose_for_server(name: str, snapshot: Snapshot) -> Scope:
 
 
 def _choose_for_site(finding: Finding, snapshot: Snapshot) -> Scope:
-    """Requests fail or wait, and no single node explains it. An idle standby is no peer: it has nothing to log."""
+    """Return the scope for requests that fail or wait while no single node explains it.
+
+    An idle standby is no peer: it has nothing to log.
+    """
     balancer, _, backend = finding.subject.partition("/")
     in_backend = [s for s in snapshot.app_servers if any(entry.backend == backend for entry in s.entries)]
     servers = [server.name for server in sorted(in_backend or snapshot.app_servers, key=_rank_server)]
@@ -104,13 +114,13 @@ def _choose_for_site(finding: Finding, snapshot: Snapshot) -> Scope:
 
 
 def _is_connection_rejected(finding: Finding, snapshot: Snapshot) -> bool:
-    """The probe has sent no request, so nothing in the database explains its failure."""
+    """Whether the probe of a finding was rejected before its request, so that nothing in the database explains it."""
     probes = (probe for probe in snapshot.probes if probe.name == finding.subject)
     return any(probe.has_definite_failure and probe.failure is not ProbeFailure.ERROR for probe in probes)
 
 
 def _rank_server(server: AppServer) -> bool:
-    """Those with a sign of the fault come first."""
+    """Return a sort key that puts the servers with a sign of the fault first."""
     return server.health is Health.UP and not any(entry.fault for entry in server.entries)
 
 

@@ -20,7 +20,7 @@ from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Membe
 from console.cluster.snapshot.evidence import Evidence, HostFact, Quote, UnreadSource
 
 MAX_PIECES = 3
-"""Of each kind; the log view has the rest."""
+"""The most quotes, facts and changes that are kept, of each kind; the log view has the rest."""
 HEALTH_SOURCE = "health check"
 CLOSED_PORT_CODES = (ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED, ReasonCode.NO_SUCH_FILE)
 
@@ -33,7 +33,10 @@ def select_evidence(
     runs: Iterable[HostFact] = (),
     resolved: ResolvedHosts | None = None,
 ) -> Evidence:
-    """`reports` has one for each node in the scope; `runs` are the recent changes of operators, with their targets."""
+    """Return the evidence on a finding: the best quotes, facts and changes.
+
+    `reports` has one for each node in the scope; `runs` are the recent changes of operators, with their targets.
+    """
     scope = fault.scope
     if exits := tuple(_list_exits(fault, snapshot, reports)):
         fault = replace(fault, noticed_at=max(end.at for end in exits), is_time_known=True, ends=exits)
@@ -78,15 +81,19 @@ def select_evidence(
 
 
 def _may_have_caused(run: HostFact, scope: Scope, snapshot: Snapshot) -> bool:
-    """The return of a node of another tier is a repair. It does not explain a fault that healthy peers do not have."""
+    """Whether a run of an operator can have caused the fault.
+
+    The return of a node of another tier is a repair. It does not explain a fault that healthy peers do not have.
+    """
     if run.is_return and scope.peers and set(run.nodes).isdisjoint((*scope.affected, *scope.peers)):
         return False
     return all(may_affect(target, scope, snapshot) for target in run.nodes)
 
 
 def _can_be_cause(fact: HostFact, snapshot: Snapshot) -> bool:
-    """Where a program listens matters only if it is not reached, or cannot run. It may be behind a local proxy.
+    """Whether a fact can explain a fault in the present state of its nodes.
 
+    Where a program listens matters only if it is not reached, or cannot run, because it may be behind a local proxy.
     The same holds for workers that are only known to be new, because some pools start them on demand.
     """
     if fact.kind != ClueKind.LISTENER and not (fact.is_hidden_crash_loop and not fact.is_own_failure):
@@ -127,7 +134,10 @@ def _list_exits(fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeRepo
 
 
 def _list_unreported_ends(fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeReport]) -> Iterator[ProcessEnd]:
-    """Without a service manager, a closed port shows an end. If nobody saw when, its newest fatal error dates it."""
+    """Yield the ends of processes that only a closed port shows, as without a service manager.
+
+    If nobody saw when one ended, its newest fatal error dates it.
+    """
     for node in fault.scope.affected:
         if any(classify(part.reason).code in CLOSED_PORT_CODES for part in _list_parts_that_are_down(node, snapshot)):
             entries = () if fault.is_time_known else (tally.newest for tally in reports[node].tallies.values())

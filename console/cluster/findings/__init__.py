@@ -37,7 +37,10 @@ LINK_RULES = (
     link_to_silent_machines,
     link_to_downtime,
 )
-"""The most general one first, because the graph prefers later links."""
+"""The rules that link causes to their effects.
+
+The most general one comes first, because the graph prefers later links.
+"""
 
 for _module in iter_modules(__path__):  # importing a module declares its findings
     import_module(f"{__name__}.{_module.name}")
@@ -60,7 +63,7 @@ def diagnose(snapshot: Snapshot, history: FindingHistory | None = None) -> tuple
 
 
 def _is_misleading(finding: Finding, snapshot: Snapshot) -> bool:
-    """It would blame the cluster for answers that this console has missed, or for planned work."""
+    """Whether a finding would blame the cluster for answers that this console has missed, or for planned work."""
     if is_part_of_downtime(finding, snapshot):
         return True
     if finding.code in UNFINISHED_STEP_CODES:
@@ -74,7 +77,10 @@ def _is_misleading(finding: Finding, snapshot: Snapshot) -> bool:
 
 
 def _rests_on_refusals(finding: Finding, snapshot: Snapshot) -> bool:
-    """A busy console can miss an answer, but cannot close the port of a member."""
+    """Whether a finding rests on refused connections.
+
+    A busy console can miss an answer, but cannot close the port of a member.
+    """
     if finding.code == "member-unreachable" and (member := snapshot.find_member(finding.subject)):
         return is_port_closed(member)
     return finding.code in ("quorum-lost", "primary-unknown") and snapshot.replica_set.is_majority_down

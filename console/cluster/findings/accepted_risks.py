@@ -45,7 +45,7 @@ def find_code_problem(code: str) -> str:
 
 
 def name_only_fault(risk: AcceptedRisk, findings: Sequence[Finding], snapshot: Snapshot) -> AcceptedRisk:
-    """The risk with the name of the only fault that it can mean (rule 3).
+    """Return the risk with the name of its fault, if its code and subject have only one.
 
     Requirements and some failed tests are not among the findings of a snapshot.
     """
@@ -60,7 +60,10 @@ def name_only_fault(risk: AcceptedRisk, findings: Sequence[Finding], snapshot: S
 
 
 def mark_if_accepted(finding: Finding, snapshot: Snapshot) -> Finding:
-    """A finding about several nodes must be accepted for each, so that a further one is noticed."""
+    """Return the finding as a tip if the site accepts it as a risk.
+
+    A finding about several nodes must be accepted for each, so that a further one is noticed.
+    """
     if not snapshot.accepted_risks or finding.severity is not Severity.WARNING:
         return finding
     subjects = (finding.subject, *finding.nodes)

@@ -183,7 +183,7 @@ def list_conflicting_pool_members(server: AppServer) -> list[PoolMember]:
 
 
 def _is_check_running(entry: PoolMember) -> bool:
-    """No checks run in maintenance, whoever has set it."""
+    """Whether the load balancer checks this entry now. No checks run in maintenance, whoever has set it."""
     inherits_maint = bool(entry.state_source) and entry.check is Health.DOWN
     return entry.checked and entry.admin is not Admin.MAINT and not entry.unresolved and not inherits_maint
 
@@ -332,7 +332,10 @@ def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _report_missing_slot(snapshot: Snapshot, server: AppServer, balancers: str) -> Iterator[Finding]:
-    """A server that is down leaves DNS with its service, and other findings report that."""
+    """Yield a warning if DNS gives a healthy server no slot.
+
+    A server that is down leaves DNS with its service, and other findings report that.
+    """
     if server.health is Health.UP and not snapshot.may_be_changed(server.name):
         text = f"{server.name} is in no backend of {balancers}, where DNS assigns the servers: it gets no traffic"
         yield make_warning(server.name, f"{text} from there. Check that DNS lists it.")

@@ -21,7 +21,7 @@ from console.cluster.snapshot import Balancer, Finding, Health, Snapshot
 
 DOCS_SECTION_TITLE = "Load balancers"
 UNREAD_BALANCER_CODES = ("balancer-unknown", "balancer-configuration")
-"""The console cannot read the load balancer, which may still serve clients."""
+"""The findings which mean that the console cannot read a load balancer, which may still serve clients."""
 
 
 @register_diagnosis(
@@ -63,7 +63,10 @@ def detect_balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _suggest_correcting_files(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """No action corrects a file. While clients fail, one may still go around the load balancer."""
+    """Suggest correcting the files of a load balancer, which no action does.
+
+    While clients fail, an action may still go around the load balancer.
+    """
     balancer = snapshot.find_balancer(finding.subject)
     fix = classify(balancer.reason).fix if balancer else ""
     is_final = not has_failing_client_probe(finding.subject, snapshot)

@@ -21,12 +21,15 @@ FindingKey = tuple[str, str]
 
 
 class Explanation(NamedTuple):
-    """What a rule proposes."""
+    """The link that a rule proposes, from one cause to its effects."""
 
     cause: Finding
     effects: Sequence[Finding]
     is_new: bool = False
-    """The rule has made this finding. It replaces one with the same key, and has no cause so far."""
+    """Whether the rule has made the cause itself.
+
+    It then replaces a finding with the same key, and has no cause so far.
+    """
 
 
 class CauseGraph:
@@ -34,7 +37,7 @@ class CauseGraph:
 
     def __init__(self, findings: Iterable[Finding], can_explain: Callable[[Finding, Finding], bool]) -> None:
         self.findings = list(findings)
-        """Each consequence has the key of its first cause."""
+        """All findings. Each consequence has the key of its first cause."""
         self._can_explain = can_explain
         self._links: dict[FindingKey, list[FindingKey]] = {}
 

@@ -50,11 +50,11 @@ from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity
 
 DOCS_SECTION_TITLE = "Requests"
 MAX_CAUSE_DETECTION_DELAY = timedelta(seconds=15)
-"""A cause can be noticed this long after its first consequence."""
+"""How long after its first consequence a cause can be noticed."""
 MAX_PRIMARY_LOSS_DETECTION_DELAY = timedelta(seconds=5)
-"""A Primary that hangs seems to work for this long."""
+"""How long a Primary that hangs seems to work."""
 RECONNECTION_TIME = timedelta(seconds=10)
-"""After an election, drivers find the Primary and load balancers repeat their checks within this time."""
+"""The time after an election in which drivers find the Primary, and load balancers repeat their checks."""
 RECENT_CHANGE_AGE = timedelta(minutes=5)
 
 DEPENDENCIES = {
@@ -67,7 +67,10 @@ DEPENDENCIES = {
 }
 """Where the cause of a finding can be, besides the earlier layers of its own node."""
 SUMMED_UP_LAYERS = {Layer.MAJORITY: {Layer.MEMBER}, Layer.POOL: {Layer.SERVER, Layer.ANSWERS}}
-"""What most members or all servers share is one problem, with one next step."""
+"""The layers whose findings each layer sums up.
+
+What most members or all servers share is one problem, with one next step.
+"""
 
 
 def can_explain(cause: Finding, finding: Finding, snapshot: Snapshot, history: FindingHistory) -> bool:
@@ -123,7 +126,10 @@ def _link_within_nodes(faults: Sequence[Finding], snapshot: Snapshot) -> Iterato
 
 
 def _link_to_summaries(faults: Sequence[Finding], snapshot: Snapshot) -> Iterator[Explanation]:
-    """The most important summary comes last. That a server fails requests says more than that its health is unknown."""
+    """Link each finding on a majority or a backend to the findings that it sums up, the most important one last.
+
+    That a server fails requests also explains that its health is unknown.
+    """
     unknown = {fault.subject: fault for fault in faults if fault.code == "server-unknown"}
     for failing in (fault for fault in faults if fault.code == "server-failing" and fault.subject in unknown):
         yield Explanation(failing, [unknown[failing.subject]])
@@ -168,7 +174,7 @@ def _are_unrelated_backends(first: str, second: str, snapshot: Snapshot) -> bool
 
 
 def _explains(cause: Finding, finding: Finding, snapshot: Snapshot, history: FindingHistory) -> bool:
-    """The rules of this module, in their order."""
+    """Whether the cause explains the finding, by the rules of this module in their order."""
     if get_layer(cause) is Layer.RECONNECTION:
         return _may_follow_election(finding, snapshot, history)
     if (
@@ -286,7 +292,10 @@ def _is_backend_outage(finding: Finding) -> bool:
 
 
 def _passes_checks(server: AppServer) -> bool:
-    """A drained server that does shows that the others fail theirs for another reason than the election."""
+    """Whether a server passes its own health check and that of a load balancer.
+
+    A drained server that does shows that the others fail theirs for another reason than the election.
+    """
     return server.health is Health.UP and any(entry.check is Health.UP for entry in server.known_pool_entries)
 
 

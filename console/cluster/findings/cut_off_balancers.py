@@ -68,7 +68,10 @@ def report_cut_off_balancer(name: str, peers: Sequence[str], snapshot: Snapshot)
 
 
 def _have_servers_just_returned(snapshot: Snapshot, history: FindingHistory) -> bool:
-    """After an outage of all servers, one load balancer notices their return a few seconds before the other."""
+    """Whether all servers in service have just been down.
+
+    After such an outage, one load balancer notices their return a few seconds before the other.
+    """
     serving = (server.name for server in snapshot.app_servers if any(entry.serving for entry in server.entries))
     return all(("server-down", name) in history.onsets for name in serving)
 

@@ -13,13 +13,19 @@ from console.cluster.snapshot import Admin, AppServer, Finding, Snapshot
 
 
 def find_decided_state(snapshot: Snapshot, server: AppServer) -> Admin | None:
-    """None: a person must choose. The snapshot must have all servers."""
+    """Return the state that was chosen last for a server; None if a person must choose.
+
+    The snapshot must have all servers.
+    """
     decided = _find_last_decision(snapshot, server)
     return None if decided is not Admin.READY and _is_last_server(snapshot, server) else decided
 
 
 def correct_advice(snapshot: Snapshot, *, stores_holds: bool) -> Snapshot:
-    """Apply what a snapshot does not show: whether this cluster has holds at all."""
+    """Return the snapshot without the advice on differing states, if this cluster stores no holds.
+
+    A snapshot does not show whether it does.
+    """
 
     def correct(finding: Finding) -> Finding:
         return replace(finding, fix_action="") if finding.code == "pool-split" and not stores_holds else finding

@@ -35,9 +35,9 @@ CODES_WITHOUT_SERVERS = (
     "requests-failing",
     "standby-failing",
 )
-"""What follows when no server is in service."""
+"""The findings that follow when no server is in service."""
 CODES_OF_STOPPED_SERVER = ("hold-not-kept", "node-stopped", "server-down", "server-drained")
-"""What follows when the operator has closed the site by hand."""
+"""The findings that follow when the operator has closed the site by hand."""
 
 
 def is_part_of_downtime(finding: Finding, snapshot: Snapshot) -> bool:
@@ -47,7 +47,7 @@ def is_part_of_downtime(finding: Finding, snapshot: Snapshot) -> bool:
 
 
 def link_to_downtime(findings: list[Finding], snapshot: Snapshot, history: FindingHistory) -> Iterator[Explanation]:
-    """The findings that the downtime explains (rule 2)."""
+    """Link a planned downtime to the findings that only say that its servers are missing."""
     for cause in (finding for finding in findings if finding.code == DOWNTIME_CODE):
         yield Explanation(cause, [finding for finding in findings if _is_about_held_server(finding, snapshot)])
 
@@ -63,7 +63,10 @@ def _is_about_held_server(finding: Finding, snapshot: Snapshot) -> bool:
 
 
 def _suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """The marks outlast a run that has returned no server, and any run of version 0.6.0."""
+    """Suggest what to do about a planned downtime, by the state of its runbook.
+
+    Its holds outlast a run that has returned no server, and any run of version 0.6.0.
+    """
     holds = list_downtime_holds(snapshot)
     if not holds:
         return None

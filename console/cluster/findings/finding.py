@@ -18,7 +18,7 @@ DIAGNOSIS_FAILED_CODE = "diagnosis-failed"
 LOG = logging.getLogger(__name__)
 LOG.addHandler(logging.NullHandler())  # without a handler, Python prints the traceback
 _LOGGED_FAILURES: set[str] = set()
-"""A diagnosis fails again with each snapshot."""
+"""The failures of diagnoses that were logged already. A diagnosis fails again with each snapshot."""
 
 
 class FindingRank(IntEnum):
@@ -50,7 +50,7 @@ class Layer(IntEnum):
     """What the loss of members means for the replica set."""
     WRITES = auto()
     RECONNECTION = auto()
-    """Between the application servers and a new Primary."""
+    """The connections between the application servers and a new Primary."""
     BALANCER = auto()
     SERVER = auto()
     ANSWERS = auto()
@@ -69,7 +69,7 @@ class DiagnosisScope(Enum):
     CLUSTER = auto()
     """For every snapshot."""
     SERVER = auto()
-    """The same, but it depends only on the state of one application server, so equal servers are examined once."""
+    """For every snapshot, but it depends only on one application server, so equal servers are examined once."""
     REQUIREMENT = auto()
     """For `check` and the screen of findings."""
     ON_DEMAND = auto()
@@ -93,17 +93,17 @@ class IncidentText(Immutable):
     """How a finding appears in the history."""
 
     wording: str
-    """With `{}` for one or more subjects: `{} failed`."""
+    """Its words, with `{}` for one or more subjects: `{} failed`."""
     precision: Precision = Precision.STATE
     needs_critical: bool = False
-    """As a warning, it is no part of an incident."""
+    """Whether the finding is a part of an incident only while it is critical."""
 
 
 class NextStep(Immutable, kw_only=True):
     """What to do about a finding; an instruction if it names no action and no runbook."""
 
     label: str
-    """Short: `start db1`."""
+    """The step in a few words: `start db1`."""
     action: str = ""
     target: str = ""
     """The target of the action."""
@@ -117,13 +117,13 @@ class NextStep(Immutable, kw_only=True):
     view: Literal["", "logs", "operations"] = ""
     """What to look at: the errors of all nodes, or the running operations of the `target`."""
     is_final: bool = False
-    """The finding knows the reason, so no action is searched for."""
+    """Whether the finding knows the reason, so that no action is searched for."""
     repair: Repair | None = None
-    """Set if the step was found by planning."""
+    """The result of the planner, if the step was found by planning."""
 
     @property
     def can_be_opened(self) -> bool:
-        """The console can do it; it is no instruction."""
+        """Whether the console can do the step itself; otherwise it is an instruction."""
         edits_file = self.member_to_adopt or self.node_to_update or self.machine_to_replace
         return bool(self.action or self.runbook or edits_file or self.opens_unfinished_runs or self.view)
 
@@ -148,7 +148,7 @@ class FindingType(Immutable, kw_only=True):
 
 
 FINDING_TYPES: dict[str, FindingType] = {}
-"""By code; complete once `console.cluster.findings` has been imported."""
+"""The kinds of finding by code; complete once `console.cluster.findings` has been imported."""
 
 
 def register_diagnosis[**DetectorParams](
@@ -223,7 +223,7 @@ def run_diagnoses(scope: DiagnosisScope, snapshot: Snapshot) -> list[Finding]:
 
 
 def make_critical(subject: str, message: str = "", action: str = "", *, title: str = "") -> Finding:
-    """Requests or writes fail, or data is at risk."""
+    """Return a critical finding: requests or writes fail, or data is at risk."""
     return Finding(
         code="", severity=Severity.CRITICAL, subject=subject, message=message, fix_action=action, title=title
     )
@@ -232,7 +232,7 @@ def make_critical(subject: str, message: str = "", action: str = "", *, title: s
 def make_warning(
     subject: str, message: str = "", action: str = "", *, title: str = "", faults: Iterable[str] = ()
 ) -> Finding:
-    """Redundancy is lost, or a fault needs attention soon."""
+    """Return a warning: redundancy is lost, or a fault needs attention soon."""
     return Finding(
         code="",
         severity=Severity.WARNING,
@@ -245,12 +245,12 @@ def make_warning(
 
 
 def make_info(subject: str, message: str = "", action: str = "", *, title: str = "") -> Finding:
-    """No redundancy is lost."""
+    """Return a finding that only informs: no redundancy is lost."""
     return Finding(code="", severity=Severity.INFO, subject=subject, message=message, fix_action=action, title=title)
 
 
 def sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
-    """The most severe first, then by rank, layer and subject; each cause is followed by its consequences."""
+    """Return the findings by severity, rank, layer and subject. Each cause is followed by its consequences."""
     groups: dict[tuple[str, str], list[Finding]] = {}
     for finding in sorted(findings, key=_make_sort_key):
         groups.setdefault(finding.cause or finding.key, []).append(finding)
@@ -263,17 +263,17 @@ def _make_sort_key(finding: Finding) -> tuple[int, int, int, str, str, str]:
 
 
 def affects_verdict(finding: Finding) -> bool:
-    """Something has stopped, is at risk, or has lost its redundancy; not only after a later event."""
+    """Whether something has stopped, is at risk, or has lost its redundancy now, and not only after a later event."""
     return finding.severity is not Severity.INFO and _get_rank(finding) < FindingRank.FUTURE_RISK
 
 
 def is_present_fault(finding: Finding) -> bool:
-    """A part of the cluster has failed."""
+    """Whether the finding says that a part of the cluster has failed."""
     return affects_verdict(finding) and get_layer(finding) is not None
 
 
 def is_tip(finding: Finding) -> bool:
-    """Nothing is wrong or unfinished now: it is about a later event, or only worth knowing."""
+    """Whether a finding is about a later event, or only worth knowing. Nothing is wrong or unfinished now."""
     rank = _get_rank(finding)
     if finding.severity is Severity.INFO:
         return not FindingRank.WAITING <= rank < FindingRank.NOTICE
@@ -285,7 +285,10 @@ def get_layer(finding: Finding) -> Layer | None:
 
 
 def _get_rank(finding: Finding) -> int:
-    """Without a declared rank, or between two outages, a finding is the last of those that change the verdict."""
+    """Return the rank of a finding within its severity.
+
+    Without a declared rank, or between two outages, a finding is the last of those that change the verdict.
+    """
     if finding.is_paused:
         return FindingRank.FUTURE_RISK - 1
     ranks = FINDING_TYPES[finding.code].rank_by_severity if finding.code in FINDING_TYPES else {}

@@ -1,4 +1,4 @@
-"""A hardened sshd hides nodes from this console. That is named as the cause, and is no fault of those nodes."""
+"""The finding on a hardened sshd that hides nodes from this console. That is no fault of those nodes."""
 
 from collections.abc import Iterator
 
@@ -29,7 +29,10 @@ def detect_forbidden_forwarding(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def is_hidden_by_sshd(subject: str, snapshot: Snapshot) -> bool:
-    """For a node, or for all nodes of a tier. Findings about all servers have the cluster as their subject."""
+    """Whether sshd forbids the forwarding to a node, or to all nodes of a tier.
+
+    Findings about all servers have the cluster as their subject.
+    """
     parts: list[AppServer | Balancer | Member | None]
     if subject == snapshot.replica_set.title:
         parts = [*snapshot.replica_set.members]

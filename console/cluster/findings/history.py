@@ -11,7 +11,7 @@ from console.cluster.snapshot import Finding, ReplicaSet, Severity, Snapshot
 
 FIRST_READ_DURATION = timedelta(seconds=2)
 MAX_RECORDING_AGE = timedelta(minutes=2)
-"""An older recording may be about an earlier fault."""
+"""The age up to which a recording is used. An older one may be about an earlier fault."""
 ELECTION_CODE = "servers-failing-since-election"
 
 
@@ -20,13 +20,13 @@ class FindingHistory:
 
     def __init__(self) -> None:
         self.onsets: dict[Hashable, datetime | None] = {}
-        """By the key of a finding, and by that of its fault."""
+        """When each finding and each fault began, by its key; None if it was there when this console started."""
         self.election_at: datetime | None = None
         self.former_primary_worked_at: datetime | None = None
         """The last time before that election at which a Primary took writes."""
         self.started_at: datetime | None = None
         self.server_failed_at: dict[str, datetime] = {}
-        """By server, the latest snapshot with a symptom of it."""
+        """The time of the latest snapshot with a symptom of each server."""
         self.shared_faults = SharedFaultTracker()
         self.recurrences = RecurrenceTracker()
         self.unrepaired_servers = UnrepairedServerTracker()
@@ -71,12 +71,15 @@ class FindingHistory:
             self.onsets.setdefault(key, None)
 
     def get_onset(self, finding: Finding, now: datetime) -> datetime:
-        """When its fault began; the start of this console if it is older."""
+        """Return when the fault of a finding began; the start of this console if it is older."""
         return self.onsets.get(_make_fault_key(finding)) or self.started_at or now
 
 
 def _find_term_without_primary(replica_set: ReplicaSet) -> int | None:
-    """0 if there is no Primary. One that this console merely reads late has the term of the others, and is not new."""
+    """Return the term to compare a later Primary with, while none is seen; 0 if there certainly is none.
+
+    A Primary that this console merely reads late has the term of the others, and is not new.
+    """
     terms = (member.term for member in replica_set.members if member.term)
     return 0 if replica_set.has_primary is False else min(terms, default=None)
 
@@ -86,9 +89,10 @@ def _list_keys(findings: Sequence[Finding]) -> Iterable[Hashable]:
 
 
 def _make_fault_key(finding: Finding) -> Hashable:
-    """A server or a backend that first hangs and then fails its checks has two findings in a row, but one fault.
+    """Return a key that is equal for the successive findings of one fault.
 
-    So has a replica set that first loses its Primary, and then its majority.
+    A server or a backend that first hangs and then fails its checks has two findings in a row, but one fault. So has a
+    replica set that first loses its Primary, and then its majority.
     """
     layer = get_layer(finding)
     if finding.code == "primary-unknown" or (layer in DATABASE_LAYERS and finding.severity is Severity.CRITICAL):

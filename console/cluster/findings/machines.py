@@ -34,7 +34,7 @@ from console.cluster.snapshot.machines import MachineNodes, describe_node, find_
 DOCS_SECTION_TITLE = "Nodes"
 SILENT_MACHINE_CODE = "machine-silent"
 MAX_ELECTION_DELAY = timedelta(minutes=1)
-"""From the loss of a Primary to the election that it causes."""
+"""The longest time from the loss of a Primary to the election that it causes."""
 LAG_AFTER_ELECTION_TIME = timedelta(seconds=20)
 
 
@@ -105,7 +105,7 @@ def report_silent_machine(machine: MachineNodes, symptoms: Sequence[Finding], sn
 
 
 def _find_planned_stop(snapshot: Snapshot, machine: MachineNodes) -> PlannedStop | None:
-    """Only if all its nodes were stopped, as for a reboot."""
+    """Return the planned stop of a machine, if all its nodes were stopped, as for a reboot."""
     stops = [snapshot.find_planned_stop(node.name) for node in machine.nodes]
     return stops[0] if all(stops) else None
 

@@ -280,7 +280,7 @@ def _list_diagnosable(snapshot: Snapshot) -> list[Member]:
 
 
 def _describe_stop(snapshot: Snapshot, member: Member) -> tuple[str, str] | None:
-    """Title and message, if an operator has stopped it."""
+    """Return the title and the message for a member that an operator has stopped; None for any other."""
     if (stop := snapshot.find_planned_stop(member.name)) is None:
         return None
     title = f"{member.name} was {stop.describe_origin(snapshot.at)}"

@@ -11,7 +11,10 @@ from console.cluster.snapshot import Finding, Health, Snapshot
 
 
 def suggest_checking_path_to_servers(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """For one server or for all: their hosts do not answer, and the load balancers see no fault."""
+    """Suggest checking the network to one server, or to all.
+
+    That applies if their hosts do not answer, and the load balancers see no fault.
+    """
     server = snapshot.find_app_server(finding.subject)
     servers = (server,) if server else snapshot.app_servers
     if any(map(is_faulty_for_balancers, servers)) or does_any_host_answer({s.name for s in servers}, snapshot):
@@ -20,7 +23,7 @@ def suggest_checking_path_to_servers(finding: Finding, snapshot: Snapshot) -> Ne
 
 
 def suggest_checking_path_to_members(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """For one member or for all that are missing: their hosts do not answer either."""
+    """Suggest checking the network to one member, or to all that are missing, if their hosts do not answer either."""
     member = snapshot.find_member(finding.subject)
     names = {member.name} if member else {other.name for other in snapshot.replica_set.members if not other.up}
     if does_any_host_answer(names, snapshot):

@@ -20,7 +20,10 @@ from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMemb
 
 DOCS_SECTION_TITLE = "Application servers and backends"
 MAX_CONFIGURATION_AGE_S = 60
-"""A console sees the new state of a server at once, but reads the configuration rarely."""
+"""How old the configuration of a load balancer may be.
+
+A console sees the new state of a server at once, but reads the configuration rarely.
+"""
 
 
 @register_diagnosis(
@@ -315,7 +318,7 @@ def find_differing_values(server: AppServer, field: Literal["admin", "weight"]) 
 
 
 def join_backend_names(entries: Iterable[PoolMember]) -> str:
-    """`app on lb1 and web on lb1`."""
+    """Return the backends of these entries as a text, such as `app on lb1 and web on lb1`."""
     return join_names(f"{entry.backend} on {entry.balancer}" for entry in entries)
 
 
@@ -338,7 +341,10 @@ def _has_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
 def _advise_on_saved_state(
     snapshot: Snapshot, server: AppServer, entry: PoolMember, saved: SavedState
 ) -> tuple[str, str]:
-    """The end of the message, and the action. A running state counts as chosen only if all load balancers have it."""
+    """Return the end of the message on an outdated state file, and the action that corrects it.
+
+    A running state counts as chosen only if all load balancers have it.
+    """
     if not entry.needs_saving:
         return f"and cannot be saved: {saved.explain_refusal(entry.admin)}.", ""
     admin = find_decided_state(snapshot, server) if find_differing_values(server, "admin") else entry.admin
@@ -350,7 +356,10 @@ def _advise_on_saved_state(
 
 
 def _rank_for_repeating(snapshot: Snapshot, server: AppServer) -> tuple[bool, ...]:
-    """Any change writes the whole state file. It is best to repeat one that changes no state and no hold."""
+    """Return a sort key for the server whose state is best set again, to write the state file.
+
+    Any change writes the whole file, so it is best to repeat one that changes no state and no hold.
+    """
     return server.admin_states != {Admin.READY}, not server.is_serving, snapshot.find_hold(server.name) is not None
 
 

@@ -34,7 +34,10 @@ def add_readiness(snapshot: Snapshot, reports: tuple[RebootReport, ...], risks: 
 
 
 def _list_reboot_findings(snapshot: Snapshot) -> list[Finding]:
-    """For the failed tests in its reports. A unit that is not enabled usually has its finding already."""
+    """Return the findings for the failed tests in the reboot reports.
+
+    A unit that is not enabled usually has its finding already.
+    """
     if all(report.is_settled for report in snapshot.reboot_reports):
         return []
     known = {finding.subject for finding in snapshot.findings if finding.code == AUTOSTART_CODE}

@@ -21,15 +21,18 @@ from console.cluster.findings.titles import MAX_TITLE_LENGTH
 from console.cluster.snapshot import Admin, Finding, Severity, Snapshot
 
 MAX_FINDING_PAUSE = timedelta(seconds=5)
-"""A finding that returns sooner has not begun again, so its incident stays open this long."""
+"""The time within which a finding that returns has not begun again. Its incident stays open this long."""
 MAX_SHORT_PAUSE = timedelta(minutes=1)
 MAX_PAUSE = timedelta(minutes=5)
 GRACE_PERIOD_AFTER_CHANGE = timedelta(seconds=15)
 """How long after the end of a change its effects are still seen."""
 LOST_NODE_CODES = ("server-down", "balancer-down")
-"""These are outages even if no client notices them."""
+"""The findings that are outages even if no client notices them."""
 NO_OUTAGE_CODES = ("last-serving-server", *UNREAD_BALANCER_CODES, "all-servers-unknown")
-"""These name the one server without a fault, or something that only this console cannot read."""
+"""The findings that are no outages.
+
+They name the one server without a fault, or something that only this console cannot read.
+"""
 
 
 class _Fault:
@@ -37,7 +40,7 @@ class _Fault:
 
     def __init__(self, finding: Finding, now: datetime) -> None:
         self.finding = finding
-        """Of its latest outage."""
+        """The finding of its latest outage."""
         self.first_at = now
         self.seen_at = now
         self.return_count = 0
@@ -49,11 +52,11 @@ class _Fault:
         self._absent_since: datetime | None = None
         self._longest_pause = timedelta()
         self._kinds: set[tuple[str, bool]] = set()
-        """Of its findings: the code, and whether requests only waited."""
+        """The kinds of its findings: the code, and whether requests only waited."""
 
     @property
     def is_excused(self) -> bool:
-        """Its latest outage was planned, or had its cause elsewhere for most of the time.
+        """Whether its latest outage was planned, or had its cause elsewhere for most of the time.
 
         Sources are read one after the other, so cause and consequence can change places at both ends of an outage.
         """
@@ -81,13 +84,16 @@ class _Fault:
         self.seen_at = now
 
     def record_absence(self, now: datetime, *, is_observed: bool) -> None:
-        """Time in which the fault could not have been seen is no pause."""
+        """Note that the fault has no finding now. Time in which it could not have been seen is no pause."""
         self._absent_since = (self._absent_since or now) if is_observed else None
         if self._absent_since and now - self._absent_since >= MAX_FINDING_PAUSE:
             self._is_in_outage = False
 
     def is_over(self, now: datetime) -> bool:
-        """A recurring fault is over when it has stayed away for twice its longest pause, and at least a minute."""
+        """Whether the fault can be forgotten.
+
+        A recurring one is over when it has stayed away for twice its longest pause, and at least a minute.
+        """
         if self.is_excused:
             return not self._is_in_outage
         limit = max(MAX_SHORT_PAUSE, 2 * self._longest_pause) if self.is_recurring else MAX_PAUSE
@@ -141,7 +147,10 @@ class RecurrenceTracker:
             self._faults.pop(name, None)
 
     def _note_nodes_taken_out(self, snapshot: Snapshot) -> set[str]:
-        """Without a lease, only the states of the servers show a change."""
+        """Return the nodes that operators have taken out, and note when they change.
+
+        Without a lease, only the states of the servers show a change.
+        """
         names = {server.name for server in snapshot.app_servers if server.admin_states - {Admin.READY}}
         names |= {balancer.name for balancer in snapshot.balancers if snapshot.find_hold(balancer.name)}
         if self._out_of_service not in (None, names):
@@ -151,7 +160,7 @@ class RecurrenceTracker:
 
 
 def _can_recur(finding: Finding) -> bool:
-    """Faults between the clients and the database."""
+    """Whether a finding is an outage between the clients and the database. Only these are counted here."""
     is_on_request_path = (get_layer(finding) or Layer.HOST) >= Layer.BALANCER or bool(finding.nodes)
     return is_on_request_path and affects_verdict(finding) and finding.code not in NO_OUTAGE_CODES
 

@@ -33,7 +33,7 @@ from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 
 DOCS_SECTION_TITLE = "Replica set"
 MAX_RECENT_FAILURES = 2
-"""More restarts or failovers are a pattern; one fault and its repair can cause two."""
+"""The most restarts or failovers that are no pattern; one fault and its repair can cause two."""
 RECENT_PERIOD_TEXT = f"in the last {INSTABILITY_WINDOW_S / 60:g} minutes"
 
 
@@ -152,7 +152,7 @@ def detect_lost_quorum(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None:
-    """The step if no member is lost."""
+    """Suggest adding a member, or lowering the write concern, if no member is lost."""
     replica_set = snapshot.replica_set
     members = [member for member in replica_set.members if member.configured]
     quorum = measure_quorum(replica_set)

@@ -94,7 +94,10 @@ def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
 
 
 def _do_peers_fail_alike(entry: PoolMember, snapshot: Snapshot) -> bool:
-    """With little traffic, one server reaches the limit of a finding first. Its drain would help no client."""
+    """Whether the other servers fail at least half as often as this one.
+
+    With little traffic, one server reaches the limit of a finding first. Its drain would help no client.
+    """
     peers = (
         peer for _, peer in group_by_backend(snapshot)[entry.balancer, entry.backend] if peer.serving and not peer.fault
     )
@@ -103,7 +106,10 @@ def _do_peers_fail_alike(entry: PoolMember, snapshot: Snapshot) -> bool:
 
 
 def _do_most_servers_stall(entry: PoolMember, snapshot: Snapshot) -> bool:
-    """Then they wait for the same thing, and the others would only run out of workers sooner with more clients."""
+    """Whether most servers of the backend stall.
+
+    They then wait for the same thing, and the others would only run out of workers sooner with more clients.
+    """
     entries = group_by_backend(snapshot)[entry.balancer, entry.backend]
     servers = [server for server, peer in entries if peer.admin is Admin.READY and not peer.backup]
     return 2 * sum(map(is_stalled, servers)) > len(servers)
@@ -326,13 +332,16 @@ def _has_current_fault(entry: PoolMember) -> bool:
 
 
 def _recovers_alone(entry: PoolMember, snapshot: Snapshot) -> bool:
-    """Otherwise the finding on its backend says so."""
+    """Whether a server has a fault while its backend has none.
+
+    Otherwise the finding on the backend reports the recovery.
+    """
     backend = find_backend_route(entry, snapshot) if entry.fault else None
     return backend is not None and not backend.fault
 
 
 def _describe_fault(parts: Sequence[PoolMember | Route]) -> str:
-    """`fails 66 % of its requests`."""
+    """Return what is wrong with the requests of these parts, such as `fails 66 % of its requests`."""
     measured = [part.traffic for part in parts if part.traffic]
     total = add_up(measured)
     if measured and all(traffic.is_recovering for traffic in measured):
@@ -357,7 +366,7 @@ def _describe_fault(parts: Sequence[PoolMember | Route]) -> str:
 
 
 def _suggest_checking_address(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """A request that reaches nothing is in no log."""
+    """Suggest checking what answers at an address, if the probe reaches nothing. Such a request is in no log."""
     is_unreached = any(p.name == finding.subject and p.failure is ProbeFailure.UNREACHED for p in snapshot.probes)
     is_late = snapshot.availability.requests.is_waiting
     return NextStep(label=f"check what answers at {finding.subject}") if is_unreached and not is_late else None
@@ -402,7 +411,10 @@ def _find_answering_holder(probe: Probe, snapshot: Snapshot) -> str:
 
 
 def _may_send_own_errors(balancer: Balancer, snapshot: Snapshot) -> bool:
-    """If it counts answers, it must have counted more errors than its servers have sent."""
+    """Whether a load balancer may send errors itself.
+
+    If it counts answers, it must have counted more errors than its servers have sent.
+    """
     facts = balancer.facts
     entries = (entry for backend in facts.backends for entry in _list_entries(snapshot, balancer, backend))
     of_servers = add_up([entry.traffic for entry in entries if entry.traffic])

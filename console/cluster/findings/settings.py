@@ -107,7 +107,7 @@ def detect_missing_privileges(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _find_shortest_window(snapshot: Snapshot) -> tuple[float, str]:
-    """Its seconds, and the name of its member."""
+    """Return the seconds that the shortest oplog covers, and the name of its member."""
     members = filter(is_window_representative, list_reachable_members(snapshot.replica_set))
     known = [(window_s, member.name) for member in members if (window_s := get_full_oplog_window_s(member)) is not None]
     return min(known, default=(RECOMMENDED_WINDOW_S, ""))

@@ -21,13 +21,13 @@ SERVER_SYMPTOM_CODES = ("server-failing", "server-down", "server-unknown", "opin
 BACKEND_SYMPTOM_CODES = (SHARED_FAULT_CODE, "requests-slow", "no-serving-server", "only-backup-serving")
 SITE_SYMPTOM_CODES = ("address-failing", "all-servers-unknown")
 MAX_ROUND_DURATION = timedelta(seconds=60)
-"""Servers fail in turns if each of them has failed within this time."""
+"""The time within which each server must have failed, for them to fail in turns."""
 MAX_TURN_DURATION = timedelta(seconds=30)
-"""A server that is the only one to fail for longer has a fault of its own."""
+"""The time after which the only server that fails has a fault of its own."""
 MIN_RECOVERY_DURATION = timedelta(seconds=3)
-"""A shorter success ends no fault: a server can be without a finding while one finding replaces another."""
+"""How long a server must work to have recovered. It can be without a finding while one finding replaces another."""
 MAX_QUIET_TIME = timedelta(seconds=15)
-"""After this time without any symptom, the next one belongs to a new fault."""
+"""The time without any symptom after which the next one belongs to a new fault."""
 
 
 class _Episode:
@@ -36,11 +36,11 @@ class _Episode:
     def __init__(self) -> None:
         self.failed_at: dict[str, datetime] = {}
         self._failing: set[str] = set()
-        """In the previous snapshot, which an idle console may have made several seconds ago."""
+        """The servers that failed in the previous snapshot, which an idle console may have made several seconds ago."""
         self.has_turns = False
-        """A server began to fail after it, or another one, had recovered."""
+        """Whether a server began to fail after it, or another one, had recovered."""
         self.subject = ""
-        """Of the shared finding; empty while the fault is not known to be shared."""
+        """The subject of the shared finding; empty while the fault is not known to be shared."""
 
     def record(self, failing: set[str], now: datetime) -> None:
         lasting = self.list_failed_within(MIN_RECOVERY_DURATION, now) | (self._failing & failing)
@@ -116,7 +116,10 @@ def _list_servers_by_backend(snapshot: Snapshot) -> dict[str, set[str]]:
 
 
 def _is_out_for_clients(server: AppServer, standbys: set[str]) -> bool:
-    """It may still be ready on a standby, which sends it nobody."""
+    """Whether a server is out of service wherever there are clients.
+
+    It may still be ready on a standby, which sends it nobody.
+    """
     states = {entry.admin for entry in server.known_pool_entries if entry.balancer not in standbys}
     return bool(states) and Admin.READY not in states
 
@@ -138,7 +141,9 @@ def _list_symptoms(findings: Sequence[Finding], backend: str, servers: set[str])
 
 
 def _is_only_unread(symptom: Finding, snapshot: Snapshot) -> bool:
-    """Only this console gets no answer from the server: it is in service, and the requests of clients do not fail."""
+    """Whether only this console gets no answer from a server: it is in service, and the requests of clients do not
+    fail.
+    """
     if symptom.code != "server-unknown" or snapshot.availability.requests.is_failing:
         return False
     server = snapshot.find_app_server(symptom.subject)
@@ -146,7 +151,10 @@ def _is_only_unread(symptom: Finding, snapshot: Snapshot) -> bool:
 
 
 def _is_shared(episode: _Episode, servers: set[str], symptoms: Sequence[Finding], now: datetime) -> bool:
-    """All fail in turns; or all fail now, in ways so different that no finding on their backend sums them up."""
+    """Whether all servers share one fault.
+
+    They fail in turns; or all fail now, in ways so different that no finding on their backend sums them up.
+    """
     if episode.has_turns:
         return servers <= episode.list_failed_within(MAX_ROUND_DURATION, now)
     is_summed_up = any(get_layer(symptom) is Layer.POOL for symptom in symptoms)

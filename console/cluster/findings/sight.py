@@ -8,13 +8,16 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, 
 ClusterComponent = AppServer | Balancer | Member | Node
 TIERS = ("app", "balancer", "replica_set", "node")
 HEALTH_CHECK_FINDING_CODES = ("server-down", "opinions-differ")
-"""Other findings on an application server come from the load balancers."""
+"""The findings that come from this console's health check.
+
+Other findings on an application server come from the load balancers.
+"""
 HOST_FINDING_CODES = ("machine-silent", "host-down", "disk-nearly-full", "data-disk-full")
 
 
 @cache_by_identity
 def index_components(snapshot: Snapshot) -> Mapping[tuple[str, str], ClusterComponent]:
-    """By tier and name."""
+    """Return the servers, load balancers, members and nodes, by tier and name."""
     tiers: dict[str, tuple[ClusterComponent, ...]] = {
         "app": snapshot.app_servers,
         "balancer": snapshot.balancers,

@@ -39,22 +39,25 @@ UNANSWERED_CODES = (
     ReasonCode.CONNECTION_CLOSED,
     ReasonCode.TUNNEL_LOST,
 )
-"""Every other failure needs a machine that runs."""
+"""The failures that are no sign of life. Every other failure needs a machine that runs."""
 
 
 def is_machine_silent(machine: MachineNodes, snapshot: Snapshot) -> bool:
-    """The rules of this module; False if this console's own network or load may be the reason."""
+    """Whether a machine gives no sign of life; False if this console's own network or load may be the reason."""
     return _is_lifeless(machine, snapshot) and not (is_console_offline(snapshot) or is_console_impaired(snapshot))
 
 
 def is_host_silent(name: str, snapshot: Snapshot) -> bool:
-    """Without a shell, a host that is off looks like a program that hangs."""
+    """Whether a node has a shell, and its machine gives no sign of life.
+
+    Without a shell, a host that is off looks like a program that hangs.
+    """
     node = snapshot.find_node(name)
     return node is not None and node.has_shell and gives_no_sign_of_life(snapshot, name)
 
 
 def gives_no_sign_of_life(snapshot: Snapshot, node_name: str) -> bool:
-    """The rules of this module for the machine of any node, also one with a single role."""
+    """Whether the machine of a node gives no sign of life. It may have a single role."""
     machine = find_machine(snapshot.nodes, node_name)
     return machine is not None and _is_lifeless(machine, snapshot) and not is_console_offline(snapshot)
 

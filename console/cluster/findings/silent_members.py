@@ -38,7 +38,10 @@ DOCS_SECTION_TITLE = "Requests"
 SILENT_MEMBER_CODE = "servers-stalling-with-silent-member"
 LOST_MEMBER_CODES = ("member-down", "member-unknown", "member-silent")
 SERVER_HANG_TIME = timedelta(minutes=2)
-"""Servers hang on their connections to a silent Primary for up to about 90 s after the election, and then recover."""
+"""How long servers may hang on their connections to a silent Primary.
+
+They recover up to about 90 s after the election.
+"""
 
 
 def link_to_silent_member(
@@ -88,7 +91,10 @@ def report_stall_with_silent_member(name: str, symptoms: Sequence[Finding], snap
 
 
 def _does_one_server_hang(findings: Sequence[Finding], snapshot: Snapshot, history: FindingHistory) -> bool:
-    """Drivers stall all servers in turn. One that is the only one for longer has a fault of its own."""
+    """Whether one server alone has been down for some time.
+
+    Drivers stall all servers in turn. One that is the only one for longer has a fault of its own.
+    """
     running = (s.name for s in snapshot.app_servers if not (has_exited(s) or is_timing_out(snapshot.find_node(s.name))))
     recent = {name for name, at in history.server_failed_at.items() if snapshot.at - at <= MAX_CAUSE_DETECTION_DELAY}
     affected = [name for name in running if name in recent]
@@ -104,7 +110,7 @@ def is_member_silent(name: str, snapshot: Snapshot) -> bool:
 
 
 def _find_start_of_silence(silent: Finding, snapshot: Snapshot, history: FindingHistory) -> datetime:
-    """After a planned stop, the member is down long before its host is switched off."""
+    """Return when a member fell silent. After a planned stop, it is down long before its host is switched off."""
     machine = find_shared_machine(snapshot.nodes, silent.subject)
     host = machine.main_node.name if machine else silent.subject
     return history.onsets.get(("host-unknown", host)) or history.get_onset(silent, snapshot.at)

@@ -27,7 +27,7 @@ from console.cluster.snapshot.traffic import Slowdown
 DOCS_SECTION_TITLE = "Requests"
 SLOWDOWN_CODE = "requests-slow"
 MAX_QUICK_ROUND_TRIP_MS = 100.0
-"""A probe needs several round trips for its connection, TLS and the request."""
+"""The round trip below which a node answers quickly. A probe needs several, for its connection, TLS and the request."""
 
 
 @register_diagnosis(
@@ -61,7 +61,11 @@ def _describe_times(slowdown: Slowdown) -> str:
 
 
 def _do_probe_times_count(snapshot: Snapshot) -> bool:
-    """No load balancer has better ones, and a quick answer of any node shows that this machine is not the slow part."""
+    """Whether the response times of the probes can show a slowdown.
+
+    No load balancer may have better ones, and a quick answer of some node must show that this machine is not the slow
+    part.
+    """
     if snapshot.console_state.is_cpu_starved or any(b.facts.has_response_counters for b in snapshot.balancers):
         return False
     times_ms = [*(m.ping_ms for m in snapshot.replica_set.members), *(s.latency_ms for s in snapshot.app_servers)]
@@ -69,7 +73,7 @@ def _do_probe_times_count(snapshot: Snapshot) -> bool:
 
 
 def list_servers_of_slow_backends(snapshot: Snapshot) -> dict[str, set[str]]:
-    """By subject (`lb1/app`), the servers of the backends whose answers take so long that health checks time out."""
+    """Return the servers of each backend (`lb1/app`) whose answers take so long that health checks time out."""
     servers = {}
     for balancer in snapshot.balancers:
         for backend in balancer.facts.backends:

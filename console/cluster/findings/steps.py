@@ -54,7 +54,10 @@ def suggest_start(finding: Finding, snapshot: Snapshot) -> NextStep | None:
 
 
 def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | None:
-    """A start does not help a member that hangs, or is down for another reason than a closed port or silence."""
+    """Suggest reading the errors if a member hangs, or is down for another reason than a closed port or silence.
+
+    A start does not help then.
+    """
     member = snapshot.find_member(finding.subject)
     node = snapshot.find_node(finding.subject)
     code = classify(member.reason).code if member and member.reason else None
@@ -63,7 +66,10 @@ def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | 
 
 
 def suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:
-    """A freeze cannot be read, but explains an election that is possible and overdue. `unfreeze` needs a Primary."""
+    """Suggest ending the freezes by hand, if an election is possible and overdue.
+
+    A freeze cannot be read, but explains that. `unfreeze` needs a Primary.
+    """
     replica_set = snapshot.replica_set
     if replica_set.has_primary is not False or replica_set.voters_up < replica_set.majority:
         return None
@@ -273,7 +279,7 @@ def list_backend_peers(snapshot: Snapshot, subject: str) -> list[AppServer]:
 
 
 def describe_missing_clients_fix(server: AppServer) -> str:
-    """The way on for a server that gets no clients, while its peers do."""
+    """Return what to do about a server that gets no clients, while its peers do."""
     if not server.has_flag:
         return f"look in the error log of the load balancer why it does not use {server.name}"
     return f"ask the owner of the load balancer to use {server.name}; if it is a standby, set `spreads_clients = false`"

@@ -7,7 +7,10 @@ from console.cluster.replication.initial_sync import compute_standstill_limit_s
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, SyncPhase, SyncProgress
 
 MIN_EXACT_ESTIMATE_S = 10.0
-"""A shorter time depends more on the next heartbeat than on the rate."""
+"""The shortest time left that is shown as a number.
+
+A shorter one depends more on the next heartbeat than on the rate.
+"""
 PHASE_LABELS = {
     SyncPhase.DATA: "copying collections",
     SyncPhase.INDEXES: "building indexes",
@@ -16,14 +19,20 @@ PHASE_LABELS = {
 
 
 def is_syncing(member: Member) -> bool:
-    """Its initial sync is running. At first it has no users and refuses logins, so only its peers can report that."""
+    """Whether the initial sync of a member is running.
+
+    At first it has no users and refuses logins, so only its peers can report that.
+    """
     if member.health is Health.UP:
         return member.state is MemberState.STARTUP2
     return member.health is Health.UNKNOWN and any(view.state is MemberState.STARTUP2 for _, view in member.seen_by)
 
 
 def describe_sync(replica_set: ReplicaSet, member: Member) -> str:
-    """Its phase, bytes, rate and time left, or why it stands still; empty without reported progress."""
+    """Return the phase, bytes, rate and time left of an initial sync, or why it stands still.
+
+    The text is empty without reported progress.
+    """
     progress = member.progress
     if progress is None:
         return ""
@@ -37,7 +46,10 @@ def describe_sync(replica_set: ReplicaSet, member: Member) -> str:
 
 
 def explain_standstill(replica_set: ReplicaSet, member: Member) -> str:
-    """Why its initial sync does not advance; empty if it does. Only the collections cannot do without the source."""
+    """Return why the initial sync of a member does not advance; empty if it does.
+
+    Only the collections cannot do without the source.
+    """
     progress = member.progress
     if progress is None:
         return ""

@@ -9,7 +9,10 @@ SEPARATORS = (": ", "; ", ". ", ", but ", ", ")
 
 
 def make_title(finding: Finding) -> str:
-    """Its own title if that fits, or else the declared one. A recording may have a code that this version lacks."""
+    """Return the finding's own title if that fits, or else the one that is declared for its code.
+
+    A recording may have a code that this version lacks.
+    """
     if 0 < len(finding.title) <= MAX_TITLE_LENGTH:
         return finding.title
     declared = FINDING_TYPES.get(finding.code)

@@ -15,7 +15,7 @@ from console.cluster.snapshot import Health, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 
 TEST_FAULT = "test request"
-"""The value is stored in holds, like those for servers."""
+"""The fault of a load balancer that has failed its test request. It is stored in holds, like those of servers."""
 
 
 def find_unrepaired_fault(snapshot: Snapshot, name: str) -> str:
@@ -29,13 +29,16 @@ def find_unrepaired_fault(snapshot: Snapshot, name: str) -> str:
 
 
 def describe_missing_evidence(snapshot: Snapshot, name: str) -> str:
-    """For a load balancer that is unrepaired; otherwise empty."""
+    """Return a clause that says what an unrepaired load balancer has failed; empty for any other."""
     fault = find_unrepaired_fault(snapshot, name)
     return fault and f"{name} failed its {fault}, and has not been seen to work since"
 
 
 def _passes_again(snapshot: Snapshot, host: FailoverStatus, fault: str) -> bool:
-    """While its return runs, the successes may still be those of the former holder."""
+    """Whether a load balancer now passes what it has failed.
+
+    While its return runs, the successes may still be those of the former holder.
+    """
     if fault == HEALTH_FAULT or (fault == TEST_FAULT and host.standby_result and host.standby_result.has_passed):
         return True
     do_clients_succeed = snapshot.availability.requests.result is SuccessState.YES

@@ -17,10 +17,10 @@ from console.cluster.snapshot.outcomes import add_up
 DOCS_SECTION_TITLE = "Application servers and backends"
 REQUESTS_FAULT = "requests"
 HEALTH_FAULT = "health check"
-"""Both values are stored in holds."""
+"""What a server has failed. This value and REQUESTS_FAULT are stored in holds."""
 FAULT_BY_CODE = {"server-failing": REQUESTS_FAULT, "server-down": HEALTH_FAULT}
 MAX_TRIAL_TIME = timedelta(seconds=20)
-"""A server that is in service for this long without a finding works, even if no client has asked it."""
+"""The time in service without a finding after which a server works, even if no client has asked it."""
 
 
 def find_server_fault(snapshot: Snapshot, name: str) -> str:
@@ -49,7 +49,7 @@ class UnrepairedServerTracker:
         self._faults: dict[str, tuple[str, datetime]] = {}
 
     def link(self, findings: list[Finding], snapshot: Snapshot) -> Iterator[Explanation]:
-        """Adds a finding for each such server that has no other warning."""
+        """Yield a finding for each unrepaired server that is out of service and has no other warning."""
         self._forget_working_servers(snapshot)
         failed_requests = {name for name, (fault, _) in self._faults.items() if fault == REQUESTS_FAULT}
         for name, fault in _list_own_faults(findings, snapshot):
@@ -76,7 +76,10 @@ def is_out_of_service(server: AppServer) -> bool:
 
 
 def _list_own_faults(findings: Iterable[Finding], snapshot: Snapshot) -> Iterator[tuple[str, str]]:
-    """Of servers in service. What fails after a server was taken out is part of the work on it."""
+    """Yield the name and the fault of each server in service that fails by itself.
+
+    What fails after a server was taken out is part of the work on it.
+    """
     for finding in findings:
         if finding.code in FAULT_BY_CODE and not finding.cause and not finding.is_paused:
             server = snapshot.find_app_server(finding.subject)
@@ -97,7 +100,7 @@ def _has_served(server: AppServer, quiet_time: timedelta) -> bool:
 
 
 def _explain_notices(findings: list[Finding], server: AppServer, fault: str) -> Explanation:
-    """The notice that the server is out of service becomes a consequence, because it would advise `ready`."""
+    """Make the notice that a server is out of service a consequence of its fault, because it would advise `ready`."""
     own = [f for f in findings if f.subject == server.name and f.code in (*FAULT_BY_CODE, "server-drained")]
     notices = [finding for finding in own if not affects_verdict(finding)]
     if warning := next(filter(affects_verdict, own), None):

@@ -28,7 +28,7 @@ from console.cluster.snapshot.failover import FailoverStatus, VirtualRouter
 
 DOCS_SECTION_TITLE = "Load balancers"
 MAX_FAILURE_DETECTION_S = 10.0
-"""After this time, the probes of the site have timed out on a new holder that hangs."""
+"""The time after which the probes of the site have timed out on a new holder that hangs."""
 
 
 @register_diagnosis(
@@ -157,7 +157,10 @@ def detect_failing_standby(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _may_address_have_moved(snapshot: Snapshot, host: FailoverStatus) -> bool:
-    """Then the last success of the site may be that of another holder."""
+    """Whether a virtual address may just have moved.
+
+    The last success of the site may then be that of another holder.
+    """
     if host.was_read_before_recovery or not host.is_known or snapshot.is_being_changed(host.node):
         return True
     return host.address_change_age_s is not None and host.address_change_age_s < MAX_FAILURE_DETECTION_S

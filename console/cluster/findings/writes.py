@@ -78,7 +78,10 @@ def _are_too_few_left(replica_set: ReplicaSet) -> bool:
 
 
 def _is_disk_stalled(replica_set: ReplicaSet) -> bool:
-    """A client's lock holds up neither the journal nor the entry that an idle Primary writes itself."""
+    """Whether the disk of the Primary, and no lock, holds up its writes.
+
+    A client's lock holds up neither the journal nor the entry that an idle Primary writes itself.
+    """
     facts = replica_set.facts
     return bool(facts.journal_wait_s) or (facts.storage_wait_s or 0.0) > MAX_TIME_WITHOUT_ENTRY_S
 
