@@ -44,7 +44,7 @@ class FileUpdate(Immutable, kw_only=True):
 
     @property
     def changed_lines(self) -> list[str]:
-        """Without secrets."""
+        """The lines that the edit changes, without secrets."""
         return [clean(hide_secrets(line), limit=1000) for line in list_changed_lines(self.old_text, self.new_text)]
 
 
@@ -70,11 +70,11 @@ class FileDraft:
 
     @property
     def file(self) -> ClusterFile:
-        """With the changes so far."""
+        """The cluster file with the changes so far."""
         return self._decode()
 
     def remove_nodes(self, snapshot: Snapshot, names: Iterable[str], successor_by_role: Mapping[str, str]) -> None:
-        """Raises OperatorError if one of them is still needed."""
+        """Remove these nodes, and the references to them. Raises OperatorError if one is still needed."""
         nodes = list(filter(None, map(snapshot.find_node, names)))
         for node in nodes:
             if obstacle := _find_obstacle_to_removal(snapshot, node):
@@ -157,7 +157,7 @@ async def draft_new_balancer(file: ClusterFile, shells: Shells | None, host: str
 
 
 async def save_file_update(update: FileUpdate, snapshot: Snapshot, journal: Journal) -> None:
-    """Raises OperatorError."""
+    """Record a confirmed edit in the journal, and write it. Raises OperatorError if it is outdated or impossible."""
     if problem := await asyncio.to_thread(find_unwritable_reason, update.path):
         raise ClusterFileError(f"Cannot change {update.path}: {problem}. Its owner can make this edit by hand")
     if not await asyncio.to_thread(_is_current, update, snapshot):
@@ -190,7 +190,10 @@ def _has_joined(snapshot: Snapshot, name: str) -> bool:
 
 
 def _find_reason_to_keep_unreplaced(snapshot: Snapshot, node: Node) -> str:
-    """Without a successor, nobody has moved the clients of a load balancer, so it must be known to have none."""
+    """Return why a node without a successor must stay in the cluster file; empty if it may leave.
+
+    Nobody has moved the clients of such a load balancer, so it must be known to have none.
+    """
     if reason := find_reason_to_keep(snapshot, node):
         return reason
     balancer = snapshot.find_balancer(node.name)

@@ -32,7 +32,7 @@ def find_shell_refusal(file: ClusterFile, journal_problem: str) -> str:
 
 
 async def open_shell(node: str, plugins: PluginInstances, journal: Journal, run: ProgramRunner) -> str:
-    """Return how the shell has ended. Raises OperatorError."""
+    """Open a shell on a node, record it in the journal, and return how it has ended. Raises OperatorError."""
     argv = await _make_argv(node, plugins)
     opened = events.ShellOpened(message=f"opened a shell on {node}", command=shlex.join(argv))
     await journal.write(opened, target=node)

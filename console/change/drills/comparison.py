@@ -91,7 +91,7 @@ def _do_all_drivers_wait(snapshot: Snapshot) -> bool:
 
 
 def _advise_on_driver(snapshot: Snapshot, plugins: PluginInstances, *, has_failed: bool) -> Iterator[str]:
-    """Only where the option that lets requests wait is missing, or where that is unknown."""
+    """Yield advice on the driver option that lets requests wait, where it is missing or not known to be set."""
     answers = find_newest_access(snapshot)
     missing = group_by_fault((access.server, find_missing_option(access, snapshot.replica_set)) for access in answers)
     for option, servers in missing.items():

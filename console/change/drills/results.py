@@ -28,11 +28,11 @@ class ProbeResult(Immutable, kw_only=True):
     longest_outage_s: float = field(name="gap_s")
     """The longest time from one success to the next."""
     has_recovered: bool = True
-    """False if no success followed the change, so that the real gap is longer."""
+    """Whether a success followed the change. If none did, the real gap is longer."""
 
 
 class DrillResult(Immutable, kw_only=True):
-    """One measured change; None: not measured."""
+    """One measured change. A figure that is None was not measured."""
 
     at: datetime
     action: str
@@ -41,7 +41,7 @@ class DrillResult(Immutable, kw_only=True):
     request_probe: ProbeResult | None = field(default=None, name="requests")
     primary_gap_s: float | None = None
     balancer_request_count: int | None = field(default=None, name="counted_requests")
-    """By the load balancers, as is `balancer_failure_count`."""
+    """The requests that the load balancers counted. They also count `balancer_failure_count`."""
     balancer_failure_count: int | None = field(default=None, name="counted_failures")
 
 
@@ -57,7 +57,7 @@ class DrillHistory:
         self.path = state_dir / RESULTS_DIR / f"{hashlib.sha256(cluster.encode()).hexdigest()[:16]}.json"
 
     def list_results(self, action: str) -> list[DrillResult]:
-        """Newest first; empty if the file is missing or damaged."""
+        """Return the results of an action, newest first; empty if the file is missing or damaged."""
         return [result for result in self._read() if result.action == action]
 
     def list_takeovers(self) -> list[Drill]:
@@ -71,7 +71,7 @@ class DrillHistory:
         return drills
 
     def add(self, result: DrillResult) -> None:
-        """Raises OSError."""
+        """Store a result, and drop the oldest of its action beyond the limit. Raises OSError."""
         others = [earlier for earlier in self._read() if earlier.action != result.action]
         results = [result, *self.list_results(result.action)][:MAX_RESULTS_PER_ACTION]
         self.path.parent.mkdir(mode=0o700, exist_ok=True)

@@ -32,7 +32,7 @@ class HashChainAnchor(Immutable):
             return None
 
     def write(self, folder: Path, hash_at: Callable[[int], str]) -> None:
-        """Write it unless a newer one exists, as several consoles write one journal. Raises OSError.
+        """Write the anchor unless a newer one exists, as several consoles write one journal. Raises OSError.
 
         An anchor that does not match the chain (`hash_at` its seq differs) is kept as evidence.
         """
@@ -42,7 +42,7 @@ class HashChainAnchor(Immutable):
                 write_atomically(folder / ANCHOR_FILE, f"{self.journal_id} {self.seq} {self.hash}\n")
 
     def send_to_syslog(self) -> None:
-        """Write it to syslog, which the owner of the journal cannot edit."""
+        """Write the anchor to syslog, which the owner of the journal cannot edit."""
         write_syslog(f"journal {self.journal_id} seq {self.seq} hash {self.hash}")
 
 

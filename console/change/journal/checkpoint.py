@@ -22,11 +22,11 @@ from console.change.journal.record import Record, decode_record
 
 CHECKPOINT_FILE = "journal.checkpoint"
 FORMAT_VERSION = 1
-"""Increase it when OpenRuns selects other records."""
+"""The version of the file's format. Increase it when OpenRuns selects other records."""
 MAX_FILE_BYTES = 4 * 2**20
 RECORDS_PER_CHECKPOINT = 100
 SLOW_READ_RECORD_COUNT = 20_000
-"""Reading so many records takes about a second."""
+"""The number of records from which a read prints a warning. Reading so many takes about a second."""
 
 
 class Checkpoint(Immutable):

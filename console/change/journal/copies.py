@@ -43,11 +43,11 @@ class JournalCopyStatus(Immutable, kw_only=True):
 
     name: str
     last_record_number: int = field(name="seq", default=0)
-    """Its newest record."""
+    """The number of the newest record in the copy."""
     missing_count: int = field(name="behind", default=0)
     problem: str = ""
     has_diverged: bool = field(name="forked", default=False)
-    """It has a different record with the same number: nothing more is sent."""
+    """Whether the copy has a different record with the same number. Nothing more is sent to it then."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -108,7 +108,7 @@ class JournalCopier(msgspec.Struct):
             return state
 
     def _locate_position_file(self, name: str) -> Path:
-        """Names that differ only in special characters, such as `a.b` and `a_b`, get different files."""
+        """Return the path of a copy's position file. Similar names, such as `a.b` and `a_b`, get different files."""
         file_name = to_file_name(name)
         if sum(to_file_name(other) == file_name for other in self.copies) > 1:
             file_name += f"-{sha256(name.encode()).hexdigest()[:8]}"
@@ -139,7 +139,7 @@ class JournalCopier(msgspec.Struct):
         return state
 
     def _read_state(self, name: str, handle: int) -> JournalCopyStatus:
-        """Read its position and count the newer records; a new journal starts at 0."""
+        """Read the position of a copy and count the newer records; a new journal starts at 0."""
         fields = os.pread(handle, 4096, 0).decode("ascii", "replace").split()
         seq = (parse_digits(fields[1]) or 0) if len(fields) == 3 and fields[0] == self.journal.journal_id else 0
         try:

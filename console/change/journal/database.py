@@ -12,7 +12,7 @@ from console.base.system.files import format_file_uri
 from console.change.journal.record import SCHEMA_VERSION, JournalError
 
 RecordRow = tuple[int, bytes, bytes, bytes]
-"""seq, prev, body, hash"""
+"""A row of the table: the record's number, the hash of the one before, its body, and its own hash."""
 
 MAX_RECORD_BYTES = 2**20
 """The largest record that is read; those that are written have at most 64 KiB."""
@@ -30,7 +30,10 @@ MIN_SQLITE_FOR_STRICT_TABLES = (3, 37)
 
 
 def _select_column(name: str) -> str:
-    """A column as bytes, because a manipulated file may contain other types; empty if it is too large."""
+    """Return the SQL that reads a column as bytes, or as empty if it is too large.
+
+    A manipulated file may contain other types.
+    """
     return f"CASE WHEN length({name}) > {MAX_RECORD_BYTES} THEN x'' ELSE ifnull(CAST({name} AS BLOB), x'') END"
 
 

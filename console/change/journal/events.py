@@ -46,7 +46,7 @@ KEY_LABELS = {
     "holder_by_address": "holders of virtual addresses",
     "entries": "requests, errors",
 }
-"""For the stored keys that do not explain themselves."""
+"""The labels of the stored keys that do not explain themselves."""
 
 
 class JournalEvent(Immutable, tag_field=KIND_KEY):
@@ -55,9 +55,9 @@ class JournalEvent(Immutable, tag_field=KIND_KEY):
     message: str | None = field(name="says", default=None)
     former_owner: str | None = field(name="from", default=None)
     takeover_number: int | None = field(name="takeover", default=None)
-    """Counted from 1. With `former_owner` in the records with which a takeover begins."""
+    """The number of the takeover, from 1. The records with which a takeover begins have it, with `former_owner`."""
     new_owner: str | None = field(name="taken_over_by", default=None)
-    """In the records that end a run in the journal of its former owner; these are not shared."""
+    """Who has taken the run over. Only the records that end it in the former journal have this; they are not shared."""
 
     @property
     def kind(self) -> str:
@@ -77,7 +77,7 @@ class JournalEvent(Immutable, tag_field=KIND_KEY):
 
 
 class UnknownEvent(JournalEvent):
-    """Of a kind that this version does not know."""
+    """A record of a kind that this version does not know."""
 
     title: str = ""
     does: str = ""
@@ -118,7 +118,7 @@ class PlanUndoing(RunBegin, tag="plan.undoing"): ...
 
 class PlanTakenOver(JournalEvent, tag="plan.taken_over"):
     plan: Any = None
-    """As the new owner has planned it."""
+    """The plan, as the new owner has made it."""
 
 
 class PlanFinished(JournalEvent, tag="plan.finished"):
@@ -143,13 +143,13 @@ class RunStopRequested(JournalEvent, tag="session.lost"):
 
 
 class Intent(JournalEvent):
-    """Written before an operation is sent."""
+    """An operation is about to be sent."""
 
     description: str = field(name="does", default="")
     command: str = ""
-    """Empty for a step that only waits."""
+    """The exact command; empty for a step that only waits."""
     waits_for_copy: bool | None = None
-    """The run holds no lease during this step."""
+    """Whether the step waits for a copy of data, during which the run holds no lease."""
 
     @property
     def texts(self) -> tuple[str | None, ...]:
@@ -165,7 +165,7 @@ class StepUndo(Intent, tag="step.undo"): ...
 class StepResult(JournalEvent, tag="step.result"):
     answer: str = ""
     is_withdrawn: bool | None = None
-    """The operation of the newest intent was not sent, because the run had lost the lock."""
+    """Whether the operation of the newest intent was not sent, because the run had lost the lock."""
 
     @property
     def texts(self) -> tuple[str | None, ...]:
@@ -181,7 +181,7 @@ class ProofEvaluated(JournalEvent):
 
 
 class StepVerified(ProofEvaluated, tag="step.verified"):
-    """The outcome of its record is `success` or `failure`."""
+    """The proof of a step was decided. The outcome of its record is `success` or `failure`."""
 
     has_service_exited: bool | None = None
     output: str | None = None
@@ -253,7 +253,7 @@ class HostKeyAccepted(JournalEvent, tag="host.key_accepted"): ...
 
 
 class ShellOpened(JournalEvent, tag="shell.opened"):
-    """Written before the operator gets a shell on a node."""
+    """The operator is about to get a shell on a node."""
 
     command: str = ""
 
@@ -282,17 +282,17 @@ class RunbookJournalEvent(JournalEvent):
     runbook_id: str = field(name="runbook_run", default="")
     cluster_state: dict[str, Any] | None = field(name="seen", default=None)
     is_compared: bool | None = field(name="compared", default=None)
-    """Later stages are compared with this `cluster_state`."""
+    """Whether later stages are compared with this `cluster_state`."""
     changed_nodes: tuple[str, ...] | None = field(name="ours", default=None)
     is_damaged: bool | None = None
-    """Never stored: a field without which the run must not be resumed cannot be read."""
+    """Whether a field that is needed to resume the run cannot be read. It is never stored."""
 
 
 class RunbookBegan(RunbookJournalEvent, tag="runbook.began"):
     name: str = field(name="runbook", default="")
     file: str | None = None
     folder: str | None = None
-    """Only if it copies files: where their relative paths begin."""
+    """The folder in which relative paths begin; only for a runbook that copies files."""
     text: str = ""
     values: Mapping[str, Any] = field(default_factory=dict)
     defaults_version: int | None = None
@@ -307,46 +307,46 @@ class RollbackStarted(RunbookJournalEvent, tag="runbook.unwinding"): ...
 
 class RunbookEnd(RunbookJournalEvent):
     outcome: str = ""
-    """See RUNBOOK_OUTCOME_WORDS."""
+    """The outcome as it is stored; RUNBOOK_OUTCOME_WORDS has the words that differ from `Outcome`."""
 
 
 class RunbookFinished(RunbookEnd, tag="runbook.finished"):
     state_by_machine: dict[str, str] | None = field(name="machines", default=None)
-    """After a rollback: what is true of each machine that the run has touched."""
+    """What is true of each machine that the run has touched; only after a rollback."""
 
 
 class RunbookTakenOver(RunbookEnd, tag="runbook.taken_over"): ...
 
 
 class StageEvent(RunbookJournalEvent):
-    """Also stands for the kinds of runbook records that this version does not know."""
+    """A record about one stage. It also stands for the kinds of runbook records that this version does not know."""
 
     stage: str = ""
-    """Its key, such as `3/app1/1`."""
+    """The key of the stage, such as `3/app1/1`."""
 
 
 class TargetsChosen(StageEvent, tag="runbook.targets"):
     targets: tuple[str, ...] = ()
     nodes: dict[str, tuple[str, ...]] | None = None
-    """If the targets are machines: the nodes of each."""
+    """The nodes of each target, if the targets are machines."""
     missed_members: tuple[str, ...] | None = None
-    """Those for which the selector stands, but which were not available."""
+    """The members for which the selector stands, but which were not available."""
     fingerprints: dict[str, str] | None = None
-    """If TLS ends on the targets: the certificate that each has served."""
+    """The certificate that each target has served, if TLS ends on the targets."""
     certificate_paths: dict[str, tuple[str, ...]] | None = None
-    """If TLS ends on the targets: the files of the certificate and the key of each."""
+    """The files of each target's certificate and key, if TLS ends on the targets."""
 
 
 class StageReached(StageEvent, tag="runbook.reached"):
     title: str = field(name="name", default="")
     boot_id: str | None = None
-    """Only in the first stage of a target; empty: unknown."""
+    """The boot ID of the target's machine, in the first stage of a target only; empty if it is unknown."""
     versions: dict[str, str] | None = None
-    """Only in the first stage of a target: what its members run."""
+    """The versions that the target's members run, in the first stage of a target only."""
     process_ids: dict[str, int] | None = None
-    """Only before a command with a rollback, and before that rollback: the main process of each unit."""
+    """The main process of each unit; only before a command with a rollback, and before that rollback."""
     failing_tests: tuple[str, ...] | None = None
-    """Only in the first stage of a target that gets a file: the keys of its URL tests that fail already."""
+    """The keys of the URL tests that fail already; only in the first stage of a target that gets a file."""
 
 
 class StoredReversal(Immutable):
@@ -360,19 +360,19 @@ class ChangeStarted(StageEvent, tag="runbook.started"):
     run_id: str = field(name="run", default="")
     is_new_run: bool = False
     machine: str | None = None
-    """Only if it has another name than the target."""
+    """The target's machine, if it has another name than the target."""
     is_temporary: bool | None = None
-    """The target is out of service only while the change runs. Version 0.8.0 has not stored this."""
+    """Whether the target is out of service only while the change runs. Version 0.8.0 has not stored this."""
     reversal: StoredReversal | None = field(name="way_back", default=None)
 
 
 class StageEnded(StageEvent, tag="runbook.ended"):
     outcome: str = ""
-    """done, skipped or left out."""
+    """How the stage has ended: done, skipped or left out."""
     has_warning: bool | None = None
-    """Its condition could not be tested."""
+    """Whether the condition of the stage could not be tested."""
     is_manual_copy: bool | None = None
-    """The operator has made its copy, so the host keeps no former file."""
+    """Whether the operator has copied the file by hand, so that the host keeps no former file."""
     further_stages: tuple[str, ...] | None = None
     """The keys of the other stages of its target, if all are left out for the same reason."""
 
@@ -426,7 +426,7 @@ class MachineEvent(StageEvent):
 
 
 class MachineOmitted(MachineEvent, tag="runbook.machine_omitted"):
-    """A patch does not visit it. The message says why, unless it needs no visit."""
+    """A patch does not visit the machine. The message says why, unless it needs no visit."""
 
     is_up_to_date: bool | None = None
 
@@ -439,7 +439,7 @@ class PackagesListed(MachineEvent, tag="runbook.packages_listed"):
     """A stage may change packages now. The message says why they cannot be listed."""
 
     packages: str | None = None
-    """Only once for each machine; see package_lists.py."""
+    """The installed packages, stored only once for each machine; see package_lists.py."""
 
 
 class PackagesCompared(MachineEvent, tag="runbook.packages_compared"):
@@ -450,7 +450,7 @@ class PackagesCompared(MachineEvent, tag="runbook.packages_compared"):
 
 
 class UpdatesRead(MachineEvent, tag="runbook.updates_read"):
-    """The names of the updates that it still lacks. The message says why they are unknown."""
+    """The names of the updates that the machine still lacks. The message says why they are unknown."""
 
     pending: tuple[str, ...] = ()
     held: tuple[str, ...] = ()
@@ -459,7 +459,7 @@ class UpdatesRead(MachineEvent, tag="runbook.updates_read"):
 class RebootJudged(MachineEvent, tag="runbook.reboot_judged"):
     has_rebooted: bool = False
     has_failed: bool = False
-    """It is not known to run its newest kernel after the reboot."""
+    """Whether the machine is not known to run its newest kernel after the reboot."""
     is_due: bool = False
 
 
@@ -471,10 +471,10 @@ class RunbookUnpaused(StageEvent, tag="runbook.continued"): ...
 
 Opening = PlanConfirmed | RunbookBegan
 Work = RunBegin | Intent | RunbookBegan | RunbookResumed
-"""Only the process that works on a run writes these; without an end after them, it runs or was interrupted."""
+"""The records that only the process of a run writes. Without an end after them, it runs or was interrupted."""
 RunEnd = PlanFinished | PlanAbandoned
 Result = StepResult | ProofEvaluated | RunEnd | RunStopRequested
-"""These may use the reserve if the disk is full; an intent is refused instead."""
+"""The records that may use the reserved space if the disk is full. An intent is refused instead."""
 WithPlan = PlanConfirmed | PlanTakenOver
 
 
@@ -497,7 +497,10 @@ def find_event_class(kind: str) -> type[JournalEvent]:
 
 
 def decode_event(kind: str, detail: Mapping[str, Any]) -> JournalEvent:
-    """Never raises. Unknown keys are ignored, a number can stand for a text, and any other wrong value is missing."""
+    """Return the event of a stored record. Never raises.
+
+    Unknown keys are ignored, a number can stand for a text, and any other wrong value counts as missing.
+    """
     event_class = find_event_class(kind)
     with suppress(msgspec.ValidationError, UnicodeError):
         return msgspec.convert(detail, event_class)
@@ -538,7 +541,7 @@ def label_detail(detail: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
 
 
 def reduce_plan_to_checks(detail: Mapping[str, Any]) -> dict[str, Any]:
-    """A detail as it is shared: of a plan it has only what reports show, and it has no output of a command."""
+    """Return a detail as it is shared: with no output of a command, and of a plan only what reports show."""
     detail = {key: value for key, value in detail.items() if key != "output"}
     plan = detail.get("plan")
     return {**detail, "plan": {"checks": plan.get("checks")}} if isinstance(plan, Mapping) else dict(detail)

@@ -13,10 +13,10 @@ from console.change.journal.record import JournalError
 
 NETWORK_FILESYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "ceph", "glusterfs", "afs", "lustre")
 MOUNTINFO_PATH = Path("/proc/self/mountinfo")
-"""One line each: `ID PARENT MAJOR:MINOR … - TYPE SOURCE OPTIONS`."""
+"""The list of mounts, one in each line: `ID PARENT MAJOR:MINOR … - TYPE SOURCE OPTIONS`."""
 RESERVED_SPACE_FILE = "journal.reserve"
 RESERVED_SPACE_BYTES = 64 * 1024
-"""Freed if the disk is full when the result of an operation must be written."""
+"""The space that is freed if the disk is full when the result of an operation must be written."""
 LOCK_TIMEOUT_S = 1.0
 
 
@@ -62,7 +62,7 @@ def ensure_private_file(path: Path) -> None:
 
 
 def check_private_file(path: Path, info: os.stat_result) -> None:
-    """Raises JournalError, with the fix, for a file that other users can access."""
+    """Check that the file is a regular one that only this user can access. Raises JournalError with the fix."""
     if not stat.S_ISREG(info.st_mode):
         raise JournalError(f"Journal {path} is not a file. Choose another directory with --state-dir")
     if info.st_uid != os.getuid():
@@ -74,7 +74,7 @@ def check_private_file(path: Path, info: os.stat_result) -> None:
 
 
 def detect_network_filesystem(folder: Path) -> str:
-    """Type of its network filesystem, where locks and syncs are unreliable; empty for a local disk."""
+    """Return the type of its network filesystem, where locks and syncs are unreliable; empty for a local folder."""
     number = folder.stat().st_dev
     device = f"{os.major(number)}:{os.minor(number)}"
     with suppress(OSError):  # no /proc
@@ -134,7 +134,7 @@ def _explain_open_error(path: Path, error: OSError) -> str:
 
 
 def require_free_descriptors() -> None:
-    """Raises OSError if SQLite's three files cannot be open at once: SQLite reports that like a damaged journal."""
+    """Raise OSError if SQLite's three files cannot be open at once: SQLite reports that like a damaged journal."""
     with ExitStack() as files:
         for _ in range(3):
             files.enter_context(Path(os.devnull).open("rb"))

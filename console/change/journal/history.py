@@ -15,7 +15,10 @@ from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.activity import Activity
 
 LOOKBACK_RECORD_COUNT = 500
-"""A run may have begun before a period, and the records of a takeover have the earlier times of their origin."""
+"""The number of records before a period that are read with it.
+
+A run may have begun before the period, and the records of a takeover have the earlier times of their origin.
+"""
 STATE_LABELS: dict[type[events.JournalEvent], str] = {
     events.PlanConfirmed: "started",
     events.PlanUndoing: "rolling back",
@@ -34,14 +37,14 @@ STATE_LABELS: dict[type[events.JournalEvent], str] = {
 }
 """The state of a run or step after a record; for the others it is the last word of their kind."""
 ENTRY_KIND_BY_TOPIC = {"plan": "action", "refused": "action", "step": "step", "runbook": "runbook"}
-"""By the first word of the kind of a record."""
+"""The kind of a timeline entry, by the first word of the kind of its record."""
 
 
 class JournalHistory:
     """The newest changes of one cluster and its unfinished runs, with their timeline entries."""
 
     def __init__(self, folder: Path, cluster: str, *, is_recent: bool = False) -> None:
-        """`is_recent`: only the newest records are kept, so that a long journal costs no time."""
+        """Begin without records. With `is_recent`, only the newest are kept, so that a long journal costs no time."""
         self.changes: tuple[RunState, ...] = ()
         self.entries: tuple[TimelineEntry, ...] = ()
         self.omission = ""

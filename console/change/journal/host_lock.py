@@ -25,7 +25,7 @@ class HostLock(msgspec.Struct):
 
     run_id: str
     crashed_run_ids: tuple[str, ...]
-    """The dead runs: their leases can be taken over."""
+    """The runs of this machine that have left a lease behind, which can be taken over."""
     _handle: int
 
     @classmethod

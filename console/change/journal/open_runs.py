@@ -22,7 +22,7 @@ class OpenRuns:
 
     @property
     def records(self) -> list[Record]:
-        """Their records, in the order of the journal."""
+        """The records of the unfinished runs and runbooks, in the order of the journal."""
         runs = (*self._runs.values(), *self._runbooks.values())
         return sorted((record for run in runs for record in run), key=lambda record: record.seq)
 
@@ -48,7 +48,7 @@ class OpenRuns:
         return self._runbooks if isinstance(record.event, events.RunbookJournalEvent) else self._runs
 
     def _drop_finished(self, target: str | None) -> None:
-        """The end of a run can also complete earlier runs with its target."""
+        """Forget the finished runs with this target. The end of one run can also complete earlier ones."""
         runs = [run for run, records in self._runs.items() if records[0].target == target]
         records = sorted((record for run in runs for record in self._runs[run]), key=lambda record: record.seq)
         for run in set(runs) - {remaining.run_id for remaining in list_unfinished_runs(records)}:

@@ -17,20 +17,20 @@ from console.change.journal.store import JOURNAL_FILE, Journal
 
 MAX_RECORDS = 2000
 MAX_CHANGES = 300
-"""So many of the newest changes are shown in the history, and used for estimates."""
+"""The number of changes that the history shows, and that estimates use."""
 FIRST_READ_RECORD_COUNT = 100
 
 
 class NewestChanges(Immutable):
-    """The end of a journal."""
+    """The newest changes of a journal, and whether it has older ones."""
 
     changes: tuple[RunState, ...] = ()
-    """The newest first, each with all of its records."""
+    """The changes, newest first, each with all of its records."""
     has_older: bool = False
 
     @property
     def records(self) -> list[Record]:
-        """In the order of the journal."""
+        """The records of these changes, in the order of the journal."""
         return sorted((record for change in self.changes for record in change.records), key=lambda record: record.seq)
 
 
@@ -60,7 +60,7 @@ def read_newest_changes(
 
 
 def _read_end(journal: Journal, cluster: str, count: int) -> tuple[list[Record], bool]:
-    """Those of the newest records that belong to the cluster, and whether the journal has no older ones."""
+    """Return the cluster's records among the newest `count`, and whether the journal has no older ones."""
     records = []
     missing_count = count
     for record in journal.read_newest(count):
@@ -71,7 +71,7 @@ def _read_end(journal: Journal, cluster: str, count: int) -> tuple[list[Record],
 
 
 def _has_start(change: RunState) -> bool:
-    """False if its records only continue or close a run that has begun before them."""
+    """Whether the records of a change include its start, and do not only continue or close an earlier run."""
     is_single = change.outcome in (Outcome.REFUSED, Outcome.RECORDED, Outcome.CORRUPT)
     return is_single or any(isinstance(record.event, events.Opening) for record in change.records)
 
@@ -88,7 +88,7 @@ def read_runbook_records(folder: Path, run: str) -> list[Record]:
 
 
 def read_newest_records(journal: Journal | None, folder: Path, count: int = MAX_RECORDS) -> list[Record]:
-    """Oldest first."""
+    """Return the newest `count` records, oldest first."""
     with open_for_reading(folder, journal) as opened:
         return list(opened.read_newest(count)) if opened else []
 

@@ -47,7 +47,7 @@ class Record(Immutable, kw_only=True, dict=True):
     plan_hash: str | None = None
     user: str = field(name="who", default="")
     detail: Mapping[str, Any] = field(default_factory=dict)
-    """As it is stored; `event` has its fields."""
+    """The detail as it is stored; `event` has the same as typed fields."""
     hash: str = ""
     body: Mapping[str, Any] = field(default_factory=dict)
     corruption_reason: str = field(name="corrupt", default="")
@@ -64,7 +64,7 @@ class Record(Immutable, kw_only=True, dict=True):
 
     @property
     def run_or_runbook_id(self) -> str:
-        """Empty for a record outside a run, and for a corrupt one."""
+        """The id of its run or runbook; empty for a record outside a run, and for a corrupt one."""
         if self.corruption_reason:
             return ""
         return self.event.runbook_id if isinstance(self.event, RunbookJournalEvent) else self.run_id or ""
@@ -74,7 +74,7 @@ class Record(Immutable, kw_only=True, dict=True):
         return str(self.body.get("cluster", ""))
 
     def may_belong_to(self, cluster: str) -> bool:
-        """A record that cannot be read may belong to any cluster."""
+        """Whether the record is about this cluster. One that cannot be read may belong to any."""
         return bool(self.body.get("cluster", cluster) == cluster)
 
     @property
@@ -93,7 +93,7 @@ class Record(Immutable, kw_only=True, dict=True):
 
     @property
     def original_hash(self) -> str:
-        """The same in each journal that has a copy of it."""
+        """The hash in the journal that first had the record, which is the same for all of its copies."""
         return str(self.writer_fields.get("hash", self.hash))
 
     @property
@@ -167,7 +167,10 @@ def make_fields(
 
 
 def make_record(seq: int, fields: Mapping[str, Any], digest: str, corruption: str = "") -> Record:
-    """A copied record has the time and the user of its origin. Raises ValueError, KeyError or TypeError."""
+    """Return the record with these stored fields. Raises ValueError, KeyError or TypeError.
+
+    A copied record has the time and the user of its origin.
+    """
     writer = _get_writer(fields)
     at = datetime.fromisoformat(writer["@timestamp"]).astimezone(UTC)
     detail = fields.get("detail")

@@ -34,7 +34,7 @@ class RunState(Immutable, kw_only=True):
     run_id: str
     cluster: str = ""
     at: datetime
-    """Its start."""
+    """The time of its start."""
     ended_at: datetime | None = None
     operator: str
     user: str = ""
@@ -53,23 +53,23 @@ class RunState(Immutable, kw_only=True):
     """What clients got meanwhile: `0 of 30 requests failed`; empty if that was not counted."""
     is_runbook: bool = False
     has_begun: bool = True
-    """False if it was refused, and for a record outside a run."""
+    """Whether work on it has begun; False if it was refused, and for a record outside a run."""
     step_count: int = 0
     verified_step_count: int = 0
     last_started_step: int = 0
-    """0 if none has started."""
+    """The number of the step that was started last; 0 if none has started."""
     highest_started_step: int = 0
     last_intent: events.Intent | None = None
     has_operation_result: bool = False
-    """The last operation was answered; its effect may still be unknown."""
+    """Whether the last operation was answered. Its effect may still be unknown."""
     has_sent_changes: bool = False
-    """Some step has sent a change, not only waited."""
+    """Whether a step has sent a change, and not only waited."""
     records: tuple[Record, ...] = ()
-    """Empty if it is known only from the summary that another operator has shared."""
+    """Its records; empty if it is known only from the summary that another operator has shared."""
 
     @classmethod
     def from_records(cls, records: Sequence[Record]) -> RunState:
-        """The records are those of one run, in order; any of them may be missing."""
+        """Return the state of a run from its records, which are in order. Any of them may be missing."""
         first = records[0]
         # A run can begin with a record about its lease, which has no action.
         main = next((record for record in records if record.run_id and record.action), first)
@@ -121,12 +121,12 @@ class RunState(Immutable, kw_only=True):
 
     @property
     def has_service_exited(self) -> bool:
-        """A service that it has started has ended by itself."""
+        """Whether a service that the run has started has ended by itself."""
         return any(isinstance(r.event, events.StepVerified) and r.event.has_service_exited for r in self.records)
 
     @property
     def stopped_after_step(self) -> int | None:
-        """None unless it has ended between two steps because it was asked to."""
+        """The number of steps done, if the run has ended between two steps on request; otherwise None."""
         stops = [record.event for record in self.records if isinstance(record.event, events.RunStopRequested)]
         return stops[-1].steps_done if stops and self.outcome is Outcome.PARTIAL else None
 
@@ -136,7 +136,7 @@ class RunState(Immutable, kw_only=True):
 
     @property
     def action_and_target(self) -> str:
-        """`drain app2`."""
+        """The action with its target, such as `drain app2`."""
         return f"{self.action} {self.target}".strip()
 
     @property
@@ -168,12 +168,12 @@ class RunState(Immutable, kw_only=True):
 
     @property
     def end_word(self) -> str:
-        """Empty if it has not ended."""
+        """The word for its outcome in summaries and in JSON; empty if it has not ended."""
         return END_WORDS.get(self.outcome, self.outcome)
 
     @property
     def stored_plan(self) -> object:
-        """None if the journal does not have all of it. Each takeover plans the run again."""
+        """Its newest stored plan, as each takeover plans the run again; None if the journal does not have all of it."""
         plans = [record.event.plan for record in self.records if isinstance(record.event, events.WithPlan)]
         return plans[-1] if plans and not is_truncated(plans[-1]) else None
 
@@ -274,5 +274,6 @@ def _is_unfinished(run: RunState, later_runs: Iterable[RunState]) -> bool:
 
 
 def _supersedes(later: RunState, stopped: RunState) -> bool:
+    """Whether a later run has completed a change that makes up for the stopped one."""
     is_in_effect = later.outcome.is_completed and not isinstance(later.last_intent, events.StepUndo)
     return is_in_effect and later.cluster == stopped.cluster and makes_up_for(later.activity, stopped.activity)

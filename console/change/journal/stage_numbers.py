@@ -8,12 +8,12 @@ def format_stage_number(key: str) -> str:
 
 
 def get_rolled_back_key(key: str) -> str:
-    """`4/app1/1` for its rollback `back/4/app1/1/app1`; any other key as it is."""
+    """Return the key of the stage that a rollback undoes: `4/app1/1` for `back/4/app1/1/app1`. Other keys stay."""
     return key.removeprefix("back/").rpartition("/")[0] if key.startswith("back/") else key
 
 
 def describe_stage_key(key: str) -> str:
-    """`stage 4.1 for app1`, or `rollback of stage 2`; the key itself is not for people."""
+    """Return the words for the key of a stage, such as `stage 4.1 for app1` or `rollback of stage 2`."""
     own_key = get_rolled_back_key(key)
     (_, *inner) = own_key.split("/")
     text = f"stage {format_stage_number(own_key)}" + (f" for {inner[0]}" if inner else "")

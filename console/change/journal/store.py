@@ -57,7 +57,7 @@ WRITE_TIMEOUT_S = 5.0
 CLOCK_TOLERANCE_S = 2.0
 """A wall clock set back by more than this is recorded."""
 WRITE_TIMEOUT_SLICE_COUNT = 5
-"""The timeout is waited for in slices, so that a suspension of this process uses up only one."""
+"""The number of parts in which the timeout is waited for, so that a suspension of this process uses up only one."""
 
 
 class Journal:
@@ -255,7 +255,7 @@ class Journal:
 
     @contextmanager
     def _lock_writes(self) -> Iterator[None]:
-        """One record at a time: at exit, `append_blocking` and a pending `append` can overlap."""
+        """Let one thread write at a time: at exit, `append_blocking` and a pending `append` can overlap."""
         if not self._write_lock.acquire(timeout=WRITE_TIMEOUT_S):
             raise TimeoutError(f"another write has not finished within {WRITE_TIMEOUT_S:g} s")
         try:

@@ -20,7 +20,7 @@ class JournalIntegrityProblem(Immutable):
 
     seq: int
     kind: str
-    """changed, removed, reordered, rewritten, cut, unreadable or no-anchor."""
+    """One of changed, removed, reordered, rewritten, cut, unreadable and no-anchor."""
     message: str
 
 
@@ -37,7 +37,7 @@ class VerificationResult(Immutable):
 
     @property
     def exit_code(self) -> int:
-        """0 intact, 1 changed, 2 unreadable, 3 intact but without an anchor to compare with."""
+        """The exit code of `journal verify`: 0 intact, 1 changed, 2 unreadable, 3 intact but without an anchor."""
         kinds = {problem.kind for problem in self.problems}
         if "unreadable" in kinds:
             return 2
@@ -134,7 +134,7 @@ def _make_read_problem(path: Path, error: Exception) -> JournalIntegrityProblem:
 
 
 def _read_hash(path: Path, seq: int) -> str | None:
-    """None if there is no such record. Raises sqlite3.Error."""
+    """Return the hash of a record; None if there is no such record. Raises sqlite3.Error."""
     try:
         return next((row[3].hex() for row in read_rows(path, [seq])), None)
     except OverflowError:

@@ -66,7 +66,7 @@ def draft_last_edit(file: ClusterFile, snapshot: Snapshot, replacement: Replacem
 
 
 async def _pin_certificate(draft: FileDraft, shells: Shells | None) -> bool:
-    """Where servers are known by their certificates, add that of the last node. Return whether it was added."""
+    """Pin the certificate of the last node, if servers are known by their certificates. Return whether it was added."""
     cluster = draft.file.table
     node = cluster.nodes[-1]
     own = node.health or {}

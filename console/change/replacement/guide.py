@@ -55,12 +55,15 @@ class ReplacementProgress(Immutable):
 
     @property
     def next_step(self) -> ReplacementStep | None:
-        """None when the machine is replaced."""
+        """The first step that is not done; None when the machine is replaced."""
         return next((step for step in self.steps if not step.is_done), None)
 
 
 class ReplacementGuide:
-    """It changes nothing: front ends show the plan or the edit of the next step, and have it confirmed."""
+    """Finds the next step of one replacement.
+
+    It changes nothing: front ends show its plan or edit, and have it confirmed.
+    """
 
     def __init__(self, session: GuidedSession, replacement: Replacement) -> None:
         self.replacement = replacement
@@ -121,7 +124,10 @@ class ReplacementGuide:
         return self._old_member
 
     def _keep_unread_steps(self, steps: list[ReplacementStep], snapshot: Snapshot) -> ReplacementProgress | None:
-        """What cannot be read has not been reverted: actions that were done stay done, and the next step waits."""
+        """Return the progress while a failed read hides that an action is done; otherwise None.
+
+        What cannot be read has not been reverted, so actions that were done stay done, and the next step waits.
+        """
         done = {step.title: step for step in self._progress.steps if step.is_done}
         unread = _list_unread_parts(self.replacement, snapshot)
         if not unread or not any(step.action and not step.is_done and step.title in done for step in steps):
@@ -130,7 +136,10 @@ class ReplacementGuide:
         return ReplacementProgress(tuple(done.get(step.title) or replace(step, obstacle=obstacle) for step in steps))
 
     def _require_no_obstacle(self, snapshot: Snapshot) -> None:
-        """Half a change can look like a whole one, and nothing is removed for a host that cannot be reached."""
+        """Raise OperatorError while a change runs or is unfinished, or while the new host cannot be read.
+
+        Half a change can look like a whole one, and nothing is removed for a host that cannot be reached.
+        """
         replacement = self.replacement
         require_all_roles(replacement, snapshot)
         waiting = {work.all_changes[-1].target for work in self._session.team.list_waiting_runs()}
@@ -174,13 +183,19 @@ class ReplacementGuide:
 
 
 def _were_read(names: list[str], snapshot: Snapshot) -> bool:
-    """The first read of a dead host outlasts a refresh, and until its end the host counts as alive."""
+    """Whether the first read of each of these nodes has ended.
+
+    The first read of a dead host outlasts a refresh, and until its end the host counts as alive.
+    """
     parts: list[Node | Balancer] = [*(node for node in snapshot.nodes if node.has_shell), *snapshot.balancers]
     return not any(is_not_read_yet(part) for part in parts if part.name in names)
 
 
 def _list_unread_parts(replacement: Replacement, snapshot: Snapshot) -> list[str]:
-    """Those that show whether a step is done. An edit of the cluster file makes them unknown until the next read."""
+    """Return the names of the unknown parts among those that show whether a step is done.
+
+    An edit of the cluster file makes them unknown until the next read.
+    """
     parts: list[AppServer | Balancer | Member] = [
         *snapshot.app_servers,
         *snapshot.spare_servers,

@@ -29,11 +29,11 @@ from console.watch.instances.plugin_instances import PluginInstances
 
 
 class HostWork(Immutable):
-    """Without differences, nothing is left to do."""
+    """What a person must still do on the hosts for one step. Without differences, nothing is left to do."""
 
     preparation: Preparation
     is_required: bool = True
-    """False: the operator may continue although differences are listed."""
+    """Whether the work must be done. If not, the operator may continue although differences are listed."""
 
 
 async def read_balancer_work(
@@ -65,7 +65,7 @@ async def read_balancer_work(
 
 
 def _open_hosts(plugins: PluginInstances, snapshot: Snapshot, name: str, peers: list[str]) -> NewBalancer:
-    """Raises Refused."""
+    """Return the new load balancer with the shells of its host and of its peers. Raises Refused without them."""
     shell_names = plugins.shell_name_by_node
     if plugins.shells is None or not {name, *peers} <= shell_names.keys():
         raise Refused("the cluster file has no shell for a load balancer")
@@ -82,7 +82,7 @@ def _open_hosts(plugins: PluginInstances, snapshot: Snapshot, name: str, peers: 
 
 
 async def _compare_balancer(plugin: object, new: NewBalancer) -> Preparation:
-    """Raises Refused or ShellError."""
+    """Return how the new load balancer differs from its peers, by their plugin. Raises Refused or ShellError."""
     if not supports(plugin, ComparesNewBalancers):
         raise Refused(UNSUPPORTED_REASON)
     found = await plugin.compare_new_balancer(new)
@@ -95,7 +95,10 @@ async def _compare_balancer(plugin: object, new: NewBalancer) -> Preparation:
 async def read_connection_work(
     plugins: PluginInstances, snapshot: Snapshot, layout: Layout, pair: NodePair
 ) -> HostWork:
-    """It is not required: drivers find the new member through any other that their string names."""
+    """Return the edits that put the new member into the application's connection strings.
+
+    They are not required: drivers find the new member through any other that their string names.
+    """
     members = NodeIndex(layout.role("member"))
     new_host = next(node.address for node in members if node.name == pair.new)
     running = (server.name for server in snapshot.app_servers if server.health is Health.UP)
@@ -126,7 +129,7 @@ async def read_connection_work(
 
 
 def describe_task_move(pair: NodePair) -> HostWork:
-    """Only the old machine had the command, and it may be lost."""
+    """Return the request to set up the background tasks by hand: only the old machine had their command."""
     difference = f"no server but {pair.old} is known to run the application's background tasks"
     by_hand = Instruction(f"Set up its cron job on {pair.new}, as the application's manual describes.")
     return HostWork(Preparation(differences=(difference,), instructions=(by_hand,)), is_required=False)

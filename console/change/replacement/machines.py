@@ -27,12 +27,15 @@ class NodePair(Immutable):
 
 
 class Replacement(Immutable, kw_only=True):
-    """The new nodes may not be in the cluster file yet, and the old ones no longer."""
+    """The old and the new machine, with their nodes.
+
+    The new nodes may not be in the cluster file yet, and the old ones no longer.
+    """
 
     old_machine: str
     new_machine: str
     new_host: str
-    """As the operator has typed it."""
+    """The new host, as the operator has typed it."""
     domain: str = ""
     old_nodes: tuple[str, ...]
     pair_by_role: Mapping[str, NodePair]
@@ -47,7 +50,7 @@ class Replacement(Immutable, kw_only=True):
 
 
 def define_replacement(layout: Layout, snapshot: Snapshot, old: str, new_host: str, domain: str = "") -> Replacement:
-    """Raises OperatorError."""
+    """Return the replacement of `old` by `new_host`, with a pair of nodes for each role. Raises OperatorError."""
     old_nodes = require_machine(layout, snapshot, old)
     old_machine = old_nodes[0].machine_name
     listed = _list_nodes_of_new_host(_add_known_machines(layout, snapshot), new_host)
@@ -91,7 +94,7 @@ def require_machine(layout: Layout, snapshot: Snapshot, typed: str) -> list[Node
 
 
 def require_all_roles(replacement: Replacement, snapshot: Snapshot) -> None:
-    """Raises OperatorError if the hosts have since shown further nodes on the old machine."""
+    """Raise OperatorError if the hosts have since shown further nodes on the old machine."""
     for machine in filter(None, (find_machine(snapshot.nodes, name) for name in replacement.old_nodes)):
         if further := [describe_node(node) for node in machine.nodes if node.name not in replacement.old_nodes]:
             raise OperatorError(
@@ -100,7 +103,10 @@ def require_all_roles(replacement: Replacement, snapshot: Snapshot) -> None:
 
 
 def list_switch_off_warnings(snapshot: Snapshot, leaving: Sequence[str]) -> Iterator[str]:
-    """Advice to switch the machine of these nodes off must name the other nodes there that may have clients."""
+    """Yield warnings about other nodes that may have clients on the machine of the leaving ones.
+
+    Any advice to switch that machine off must name them.
+    """
     if others := [node for node in list_nodes_in_service(snapshot, leaving[0]) if node not in leaving]:
         yield f"That also stops {join_names(others)}, which may have clients."
     if possible := list_possible_nodes_in_service(snapshot, leaving[0]):
@@ -108,14 +114,14 @@ def list_switch_off_warnings(snapshot: Snapshot, leaving: Sequence[str]) -> Iter
 
 
 def _add_known_machines(layout: Layout, snapshot: Snapshot) -> Layout:
-    """The snapshot also knows which nodes SSH has found on one machine."""
+    """Return the layout with the machines from the snapshot, which knows what SSH has found on one machine."""
     known = {node.name: node.machine for node in snapshot.nodes}
     nodes = (replace(node, machine=known.get(node.name) or node.machine) for node in layout.nodes)
     return replace(layout, nodes=tuple(nodes))
 
 
 def _list_nodes_of_new_host(layout: Layout, text: str) -> list[NodeLine]:
-    """Those that an earlier start of this replacement has added, or the operator."""
+    """Return the new host's nodes in the cluster file, which the operator or an earlier start has added."""
     name, host, port = parse_host(text)
     at_address = [
         node.name
@@ -144,7 +150,10 @@ def _find_only_node(nodes: Sequence[NodeLine], role: str) -> NodeLine | None:
 
 
 def _check_pair(snapshot: Snapshot, role: str, old: NodeLine, new: NodeLine | None) -> None:
-    """A mistyped name must not make the cluster smaller, and a new member must not differ silently from the old."""
+    """Raise OperatorError if the new node is no spare while the old one is in use, or cannot get its settings.
+
+    A mistyped name must not make the cluster smaller, and a new member must not differ silently from the old.
+    """
     if new and not new.spare and is_in_use(snapshot, old.name, role):
         raise OperatorError(
             f"{new.machine_name} already has a {NOUN_BY_ROLE[role]}: name a new machine. "

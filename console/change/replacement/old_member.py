@@ -18,7 +18,7 @@ from console.cluster.views import MemberConfig
 
 
 def find_past_settings(records: Iterable[Record], snapshot: Snapshot, layout: Layout, name: str) -> MemberConfig | None:
-    """None if it was removed with another journal, or without the console."""
+    """Return the settings that a member had at its removal; None if this journal does not have that removal."""
     members = NodeIndex(layout.role("member"))
     own = (record for record in records if record.may_belong_to(snapshot.cluster) and not record.corruption_reason)
     for run in (run for run in list_past_changes(own) if run.has_sent_changes):

@@ -55,13 +55,13 @@ class ReplacementStep(Immutable):
     task: Task | None = None
     note: str = ""
     obstacle: str = ""
-    """Why it cannot be done now, with the way on."""
+    """Why the step cannot be done now, and what to do about that."""
     is_unverified: bool = False
-    """It only counts as done because the operator has continued."""
+    """Whether the step only counts as done because the operator has continued."""
 
 
 def list_steps(replacement: Replacement, snapshot: Snapshot, old_member: MemberConfig | None) -> list[ReplacementStep]:
-    """`old_member` is None if its settings are unknown."""
+    """Return all steps of the replacement, in order. `old_member` is None if its settings are unknown."""
     pairs = replacement.pair_by_role
     is_lost = any(gives_no_sign_of_life(snapshot, name) for name in replacement.old_nodes)
     steps: list[ReplacementStep] = []
@@ -97,13 +97,16 @@ def list_steps(replacement: Replacement, snapshot: Snapshot, old_member: MemberC
 
 
 def list_other_balancers(snapshot: Snapshot, pair: NodePair) -> list[str]:
-    """Those that stay, unless their machines are lost too."""
+    """Return the names of the load balancers that stay, except those whose machines are lost too."""
     others = (balancer.name for balancer in snapshot.balancers if balancer.name not in (pair.old, pair.new))
     return [name for name in others if not gives_no_sign_of_life(snapshot, name)]
 
 
 def _may_keep_address(snapshot: Snapshot, pair: NodePair) -> bool:
-    """Without a peer that could take it, only the operator can know."""
+    """Whether the old load balancer may still have clients, although a peer could take its virtual address.
+
+    Without such a peer the answer is False, because only the operator can know.
+    """
     old = snapshot.find_balancer(pair.old)
     peers = filter(None, map(snapshot.find_balancer, list_other_balancers(snapshot, pair)))
     if old is None or old.failover is None or not any(peer.failover for peer in peers):
@@ -160,7 +163,10 @@ def _retire_member(snapshot: Snapshot, name: str, *, is_lost: bool) -> Iterator[
 
 
 def _add_server(snapshot: Snapshot, pair: NodePair) -> ReplacementStep:
-    """After the old server has left, the new one is its own model, for a load balancer that lacks it."""
+    """Return the step that adds the new server to the backends of the old one.
+
+    After the old server has left, the new one is its own model, for a load balancer that lacks it.
+    """
     name = pair.new
     step = ReplacementStep(f"Add the server {name}", action="add-server", target=name)
     server = snapshot.find_app_server(name)

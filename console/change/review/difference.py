@@ -10,7 +10,7 @@ MAX_CAUSES = 2
 
 
 def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapshot) -> str:
-    """`app3 went down, so this plan is now unsafe.`; empty if the shown plan can still be confirmed."""
+    """Return a sentence such as `app3 went down, so this plan is now unsafe.`; empty if it can still be confirmed."""
     if not shown.is_repeated_by(latest):
         if dict(shown.state_fingerprint).get("Primary") != dict(latest.state_fingerprint).get("Primary"):
             primary = now.replica_set.primary
@@ -31,7 +31,7 @@ def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapsho
 
 
 def _list_losses(shown: Plan, latest: Plan, before: Snapshot, now: Snapshot) -> Iterator[str]:
-    """Only in a tier that this plan affects, and that has less in service than before."""
+    """Yield a clause for each lost node, in a tier that this plan affects and that has less in service than before."""
     then = shown.impact
     if latest.impact.before.servers_up < then.before.servers_up and then.after.votes_up == then.before.votes_up:
         yield from _list_health_losses((*before.balancers, *before.app_servers), (*now.balancers, *now.app_servers))

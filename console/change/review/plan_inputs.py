@@ -35,7 +35,7 @@ class PlanInputs:
 
 
 def _strip_session_counts(snapshot: Snapshot) -> Snapshot:
-    """Whether they are known is a state, and stays."""
+    """Return the snapshot with 0 for each known number of sessions. Whether it is known is a state, and stays."""
 
     def strip(server: AppServer) -> AppServer:
         entries = tuple(replace(entry, sessions=0) if entry.sessions else entry for entry in server.entries)

@@ -17,7 +17,7 @@ class RequiredConfirmation(Immutable, kw_only=True):
 
     plan: Plan
     text_to_type: str | None = None
-    """None: a confirmation without typing is enough."""
+    """The name that must be typed; None if a confirmation without typing is enough."""
     warning: str = ""
     """The safeguard that is overruled, and the risk; empty if there is none."""
     refusal: str = ""
@@ -25,7 +25,7 @@ class RequiredConfirmation(Immutable, kw_only=True):
     without_lease: bool = False
     skip_cooldown: bool = False
     layout: Layout | None = None
-    """With it, the short name of the target is accepted too."""
+    """The nodes of the cluster file. With them, the short name of the target is accepted too."""
 
     @property
     def cli_options(self) -> tuple[str, ...]:
@@ -33,7 +33,10 @@ class RequiredConfirmation(Immutable, kw_only=True):
         return tuple(option for option, needed in flags if needed)
 
     def complete(self, typed_text: str) -> str:
-        """The name of the target for a text that can mean nothing else. The cluster's name has no short form."""
+        """Return the target's full name if the text can mean nothing else, or else the text as it is.
+
+        The cluster's name has no short form.
+        """
         plan = self.plan
         if self.layout is None or plan.cluster in (typed_text, plan.target):
             return typed_text
@@ -44,7 +47,10 @@ class RequiredConfirmation(Immutable, kw_only=True):
         return self.text_to_type in (None, self.complete(typed_text))
 
     def accepts_answer(self, answer: str) -> bool:
-        """At a prompt, where a safe plan needs `yes`. A stronger answer is enough, because a script may give it."""
+        """Whether an answer at a prompt confirms the plan.
+
+        A safe plan needs `yes`. A stronger answer is enough, because a script may give it.
+        """
         enough = (self.text_to_type,) if self.text_to_type else ("yes", self.plan.target)
         return bool(answer) and self.complete(answer) in (*enough, self.plan.cluster)
 
@@ -62,7 +68,10 @@ class RequiredConfirmation(Immutable, kw_only=True):
 def find_required_confirmation(
     plan: Plan, snapshot: Snapshot, *, uses_lease: bool, cooldown_s: float, own_run: str = ""
 ) -> RequiredConfirmation:
-    """`own_run` is the interrupted run that continues: its own lease and change are no obstacle."""
+    """Return what confirms this plan now, given the lease and the last change of the replica set.
+
+    `own_run` is the interrupted run that continues: its own lease and change are no obstacle.
+    """
     replica_set = snapshot.replica_set
     problem = describe_blocking_locks(replica_set) or snapshot.lease_error or describe_losses_without_lease(snapshot)
     if uses_lease and problem:

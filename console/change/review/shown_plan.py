@@ -27,10 +27,10 @@ class PlanningSession(Protocol):
 
 
 class ShownPlan:
-    """Says early what the engine would refuse later."""
+    """A plan on screen, which is checked again so that the operator learns early what the engine would refuse."""
 
     def __init__(self, session: PlanningSession, make_plan: Callable[[], Plan], fixed_plan: Plan | None = None) -> None:
-        """A `fixed_plan` is shown in place of a new one, and never replaced. Raises PlanError."""
+        """Make the first plan. A `fixed_plan` is shown in its place, and never replaced. Raises PlanError."""
         self._session = session
         self._make_plan = make_plan
         self._is_fixed = fixed_plan is not None
@@ -41,9 +41,9 @@ class ShownPlan:
         self.latest = self.plan
         self._planned_on = self._inputs.snapshot
         self.is_waiting = self._data_wait.is_waiting(self.plan, self._inputs.snapshot)
-        """There is no result to show yet."""
+        """Whether the plan still waits for data, so that there is no result to show."""
         self._is_settled = not (self.is_waiting or self._is_fixed)
-        """`latest` is the result for `_inputs`. A wait for data also ends with time, so it is no such result."""
+        """Whether `latest` is the final result for `_inputs`. A wait for data is not, as it also ends with time."""
         self.error: PlanError | None = None
         """Why no plan can be made now."""
         self._read_s = time.monotonic()
@@ -85,7 +85,7 @@ class ShownPlan:
             self._read_s = time.monotonic()
 
     def postpone_expiry(self) -> None:
-        """The operator is still working on it."""
+        """Restart the time until a current plan expires, because the operator is still working on it."""
         if not self.stale_reason:
             self._read_s = time.monotonic()
 

@@ -41,7 +41,7 @@ def review_start(
 
 
 def _check_running_change(plan: Plan, snapshot: Snapshot, state_dir: Path) -> Iterator[Check]:
-    """A cluster without a lease has only the lock on this machine."""
+    """Yield a failed check if another change holds the lease, or the lock on this machine."""
     if holder := describe_lease_holder(snapshot) or clean(describe_lock_holder(state_dir, plan.cluster)):
         yield replace(check_running_change(holder), fix=WAIT_FIX, is_warning_only=False)
 
@@ -55,7 +55,10 @@ def _check_interrupted_run(plan: Plan, state_dir: Path) -> Iterator[Check]:
 
 
 def _check_safeguards(required: RequiredConfirmation) -> Iterator[Check]:
-    """A failed check of the plan is usually the reason why there is no lease, so that is not repeated."""
+    """Yield a failed check for a missing lease, and a warning for a recent change of the replica set.
+
+    If the plan has a failed check already, the lease is left out: that check is usually the reason.
+    """
     if required.refusal and not required.plan.blocking_checks:
         fix = "restore it first; `watchkeeper check` shows what prevents writes"
         yield Check(name="lease", ok=False, actual=required.refusal, expected="available", fix=fix)

@@ -91,7 +91,7 @@ class PlanInput(Immutable, kw_only=True):
     parameters: dict[str, str | int | float]
     stored_snapshot: Snapshot = msgspec.field(name="snapshot")
     stop_inspections: tuple[Inspection, ...] = ()
-    """Up to 0.7.0, some inspections were stored here instead of in the snapshot."""
+    """The inspections that versions up to 0.7.0 stored outside the snapshot."""
     steps_hash: str
 
     @classmethod
@@ -139,7 +139,7 @@ def compress_json(value: object, secrets: Iterable[str] = ()) -> bytes:
 
 
 def decompress_json[DecodedT](packed: bytes, kind: type[DecodedT]) -> DecodedT:
-    """Raises ValueError."""
+    """Return the value in compressed JSON. Raises ValueError if it is damaged or of another type."""
     try:
         return msgspec.json.decode(zlib.decompressobj().decompress(packed, MAX_UNCOMPRESSED_BYTES), type=kind)
     except zlib.error, msgspec.DecodeError, RecursionError, UnicodeError:

@@ -17,7 +17,10 @@ MAX_BACKLOG_RECORDS = 5000
 
 
 class Outbox:
-    """Follows the journal. Methods that read it block, and raise JournalError or sqlite3.Error."""
+    """Follows the journal, and keeps the records of the runs that are to be shared.
+
+    Methods that read the journal block, and raise JournalError or sqlite3.Error.
+    """
 
     def __init__(self, journal: Journal) -> None:
         self.journal_id = journal.journal_id
@@ -26,7 +29,7 @@ class Outbox:
         self._journal = journal
         self._records: dict[str, list[Record]] = {}
         self._runbook_ids: dict[str, str] = {}
-        """By the ids of their changes."""
+        """The ids of runbooks, by the ids of their changes."""
         self._prefix = f"shared-{compute_digest(journal.cluster.encode(errors='surrogateescape'))[:12]}"
         self._saved_seq = self._read_position()
         last_seq = read_last_seq(journal.path)
@@ -86,14 +89,14 @@ class Outbox:
         return self._saved_seq != self._seq and not self.changed_ids
 
     def save_journal_position(self) -> None:
-        """After a failure, the next console shares some runs again."""
+        """Save up to which record all is shared. If that fails, the next console shares some runs again."""
         if self.has_position_to_save:
             with suppress(OSError), lock_folder(self._journal.path.parent):
                 write_atomically(self._locate("position"), f"{FORMAT_VERSION} {self._seq}")
                 self._saved_seq = self._seq
 
     def save_plan_input(self, run: str, plan_input: object, secrets: Iterable[str] = ()) -> None:
-        """After a failure, another operator can only close the run."""
+        """Save what a takeover needs to plan this run again. If that fails, another operator can only close the run."""
         with suppress(OSError, ValueError, TypeError):
             write_atomically(self._locate(run), compress_json(plan_input, secrets).hex())
 

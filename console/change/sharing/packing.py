@@ -34,9 +34,9 @@ COMPRESSION_OPTIONS: dict[int, int] = {
     zstd.CompressionParameter.window_log: 22,
     zstd.CompressionParameter.hash_log: 18,
 }
-"""The window of 4 MiB reaches back to the previous state of a large cluster."""
+"""The options of zstd. The window of 4 MiB reaches back to the previous state of a large cluster."""
 MAX_PLAN_INPUTS_BYTES = 256 * 2**20
-"""Of all plan inputs of a shared run, unpacked."""
+"""The largest unpacked size of all plan inputs of a shared run together."""
 
 
 class _PlanInputLine(Immutable):
@@ -45,7 +45,7 @@ class _PlanInputLine(Immutable):
 
 
 class _Line(Immutable, omit_defaults=True):
-    """Has one of its two fields."""
+    """One line of the stream: either a record or a plan input."""
 
     record: SharedRecord | None = None
     before: _PlanInputLine | None = None
@@ -115,7 +115,7 @@ def unpack_content(packed: bytes) -> SharedRunContent:
 
 
 def _decode_lines(packed: bytes) -> Iterator[_Line]:
-    """Raises ValueError beyond the limits of the writer, because a few bytes can unpack to any size."""
+    """Yield the lines of format 2. Raises ValueError beyond the writer's limits: a few bytes can unpack to any size."""
     max_bytes = len(VERSION_LINE) + MAX_UNCOMPRESSED_BYTES + MAX_PLAN_INPUTS_BYTES
     plain = io.BytesIO(zstd.ZstdDecompressor().decompress(packed, max_bytes))
     if plain.readline() != VERSION_LINE:
@@ -130,7 +130,7 @@ def _decode_lines(packed: bytes) -> Iterator[_Line]:
 
 
 def _unpack_format_1(packed: bytes) -> SharedRunContent:
-    """Without the plan inputs beyond a total size, because they are compressed twice."""
+    """Return the content in format 1. Plan inputs beyond a total size are left out, as they are compressed twice."""
     content = decompress_json(packed, SharedRunContent)
     inputs = {}
     left_bytes = MAX_PLAN_INPUTS_BYTES
@@ -159,7 +159,7 @@ def _encode_record(record: Record) -> bytes:
 
 
 def _encode_plan_input(run: str, packed: bytes) -> bytes:
-    """Empty if its file is missing or damaged. Another operator can then only close that run."""
+    """Return the line for a plan input; empty if it is missing or damaged. Others can then only close that run."""
     with suppress(ValueError):
         return _encode_line(_Line(before=_PlanInputLine(run, decompress_json(packed, msgspec.Raw))))
     return b""

@@ -46,7 +46,7 @@ class RunTakenOver(OperatorError):
 
 
 class RunSharing:
-    """The runs of one journal on the board of the team."""
+    """Keeps the runs of one journal current on the board of the team."""
 
     def __init__(self, board: TeamBoard, journal: Journal, outbox: Outbox, get_file: Callable[[], ClusterFile]) -> None:
         self.board = board
@@ -61,7 +61,7 @@ class RunSharing:
         self._touched_ids: set[str] = set()
         """Runs that have started or ended since the last attempt."""
         self._contents: defaultdict[str, GrowingContent] = defaultdict(GrowingContent)
-        """Of the running runs."""
+        """The packed content of each running run."""
         self._noted_takeovers: set[tuple[str, int]] = set()
         self._shared_file: tuple[ClusterFile, float] | None = None
         self._next_writer: DocumentWriter | None = None
@@ -72,7 +72,10 @@ class RunSharing:
 
     @classmethod
     async def start(cls, board: TeamBoard, journal: Journal, get_file: Callable[[], ClusterFile]) -> RunSharing | None:
-        """None if the journal cannot be read, which each change reports by itself."""
+        """Start to share the runs of a journal.
+
+        Return None if it cannot be read, which each change reports by itself.
+        """
         try:
             return cls(board, journal, await asyncio.to_thread(Outbox, journal), get_file)
         except JournalError, sqlite3.Error:
@@ -97,7 +100,7 @@ class RunSharing:
 
     @contextmanager
     def write_next_with(self, writer: DocumentWriter | None) -> Iterator[None]:
-        """Within this block, the next write of a run goes through this function. A second attempt does not."""
+        """Send the next write of a run through `writer`, within this block. A second attempt does not use it."""
         self._next_writer = writer
         try:
             yield
@@ -105,7 +108,7 @@ class RunSharing:
             self._next_writer = None
 
     def find_takeover(self, run: str) -> SharedRun | None:
-        """This run, or its runbook, as a colleague has continued it; None while it belongs to this journal."""
+        """Return the run, or its runbook, as a colleague has continued it; None while it belongs to this journal."""
         return self.board.find_run_of_others(self.outbox.get_shared_run_id(run)) or self.board.find_run_of_others(run)
 
     async def claim_run(self, run: str) -> None:
@@ -115,7 +118,7 @@ class RunSharing:
 
     @asynccontextmanager
     async def mark_as_running(self, run: str) -> AsyncIterator[None]:
-        """Within this block, other consoles see the run as running."""
+        """Show the run as running to other consoles, within this block."""
         self._running_ids.add(run)
         try:
             yield
@@ -191,7 +194,7 @@ class RunSharing:
             outbox.forget_run(id, {run.run_id for run in list_unfinished_runs(outbox.read_shared_run(id))})
 
     async def _write_work(self, id: str, is_running: bool) -> bool:
-        """Return whether the run has ended. Raises Refused or Unclear."""
+        """Write a run to the board, and return whether it has ended. Raises Refused or Unclear."""
         for _ in range(MAX_WRITE_ATTEMPTS):
             entry = self.board.find_entry(id)
             old = entry.summary if entry and isinstance(entry.summary, SharedRun) else None
@@ -218,6 +221,7 @@ class RunSharing:
         return make_shared_run(id, records, format_user_at_host(), self.ttl_s, self.outbox.read_plan_input, growing)
 
     async def _renew(self, id: str) -> None:
+        """Write the summary of a running run again when that is due, so that it does not count as interrupted."""
         entry = self.board.find_entry(id)
         if entry is None or time.monotonic() - entry.written_at_s < self.ttl_s / RENEWALS_PER_TTL:
             return
@@ -228,7 +232,7 @@ class RunSharing:
             await self.board.read(fully=True)
 
     async def _record_handover(self, work: SharedRun) -> None:
-        """End the run in this journal. Raises JournalError."""
+        """End a run in this journal, because a colleague has taken it over. Raises JournalError."""
         number = len(work.former_journal_ids)
         if (work.id, number) in self._noted_takeovers:
             return
@@ -252,6 +256,7 @@ class RunSharing:
         self._noted_takeovers.add((work.id, number))
 
     async def _share_file(self) -> None:
+        """Share which load balancers and members the cluster file has, when that changes and once a day."""
         file = self._get_file()
         now_s = time.monotonic()
         shared, shared_s = self._shared_file or (None, 0.0)

@@ -12,7 +12,10 @@ from console.cluster.snapshot.activity import read_effect
 from console.watch.team.summaries import ChangeSummary, SharedRun, compute_digest
 
 MIN_LISTED_CHANGES = 100
-"""Older changes leave the summary in groups of this size: when the first one leaves, all others are written again."""
+"""The size of the groups in which older changes leave the summary.
+
+They leave in groups because all others are written again when the first one leaves.
+"""
 
 
 def make_shared_run(
@@ -49,7 +52,7 @@ def make_shared_run(
 
 
 def list_shared_changes(runs: Iterable[SharedRun]) -> list[RunState]:
-    """One change for each line, without records, newest first."""
+    """Return the changes in the summaries of shared runs, without records, newest first."""
     changes = {
         line.run: RunState(
             at=line.at,

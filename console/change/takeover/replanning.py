@@ -38,14 +38,14 @@ def rebuild_plan(plugins: PluginInstances, cluster: str, action: str, target: st
 
 
 def require_balancers_configured(plugins: PluginInstances, before: Snapshot) -> None:
-    """Raises PlanError if the run has used a load balancer that this console would leave out."""
+    """Raise PlanError if the run has used a load balancer that this console would leave out."""
     configured = (balancer for balancer in before.balancers if balancer.is_managed or balancer.plugin)
     if unknown := [balancer.name for balancer in configured if balancer.name not in plugins.balancers]:
         raise PlanError(f"your cluster file lacks {join_names(unknown)}")
 
 
 def check_node_identities(plan: Plan, before: Snapshot, now: Snapshot) -> None:
-    """Raises PlanError unless the plan changes only what this console knows under the same names."""
+    """Raise PlanError unless the plan changes only what this console knows under the same names."""
     operations = tuple((step.op, step.undo, step.end_sessions_operation) for step in plan.steps)
     entries = set(list_backend_servers(operations))
     missing = [balancer.name for balancer in now.balancers if not before.find_balancer(balancer.name)]

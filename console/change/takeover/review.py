@@ -114,7 +114,7 @@ class TakeoverReview:
         return ReplannedRun(state, plan, given)
 
     def _check_records(self) -> None:
-        """Raises ValueError unless the records are those of the run in the summary, and of no other."""
+        """Raise ValueError unless the records are those of the run in the summary, and of no other."""
         starts = [record.run_or_runbook_id for record in self._records if isinstance(record.event, events.Opening)]
         if sorted(starts) != sorted({self.work.id, *self.runs}):
             raise ValueError(ALTERED_DOCUMENT_MESSAGE)

@@ -26,7 +26,7 @@ from console.config.locations import find_runbooks
 
 
 def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, snapshot: Snapshot) -> None:
-    """Raises PlanError or RunbookError unless this console has the same runbook, and knows its targets."""
+    """Check that this console has the same runbook, and knows its targets. Raises PlanError or RunbookError."""
     runbook = progress.runbook
     if not (is_batch_runbook(runbook) or is_released_runbook(runbook.text) or _is_installed(runbook, config_dir)):
         raise PlanError(
@@ -45,7 +45,7 @@ def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, sna
 def check_run_matches_stage(
     progress: RunbookProgress, key: str, run: RunState, reversals: Mapping[tuple[str, str], ReverseAction | None]
 ) -> None:
-    """Raises PlanError unless the stage with this key makes such a change, or rolls it back."""
+    """Raise PlanError unless the stage with this key makes such a change, or rolls it back."""
     stage_key = get_rolled_back_key(key)
     allowed = {(r.action, r.target) for (stage, _), r in reversals.items() if r and stage == stage_key != key}
     if stage_key != key:
@@ -74,7 +74,7 @@ def _list_repairs(key: str, targets: Iterable[str]) -> set[tuple[str, str]]:
 
 
 def check_parameters_match_stage(progress: RunbookProgress, key: str, plan: Plan) -> None:
-    """Raises PlanError if the plan has other options than its stage."""
+    """Raise PlanError if the plan has other options than its stage."""
     task = None if plan.action in WORK_ACTIONS else find_task(progress, key)
     action = find_action(plan.action)
     proposed = {

@@ -87,7 +87,7 @@ class Takeover(Immutable):
             return cls(review, entry, sharing)
 
     def require_rebuilt_plan(self) -> None:
-        """Raises TakeoverRefused if a single run can be neither resumed nor rolled back by this console."""
+        """Raise TakeoverRefused if a single run can be neither resumed nor rolled back by this console."""
         if (run := self.review.runs.get(self.review.work.id)) and run.planning_error:
             raise TakeoverRefused(
                 f"Cannot plan run {run.state.run_id} again: {clean(run.planning_error, 1000)}. "
@@ -132,7 +132,10 @@ class Takeover(Immutable):
         self.sharing.journal.append_all(records)
 
     def _list_missing_records(self, journal: Journal) -> list[dict[str, Any]]:
-        """Raises ValueError if the document uses the id of another run or record of this journal."""
+        """Return the shared records that this journal lacks.
+
+        Raises ValueError if the document uses the id of another run or record of this journal.
+        """
         review = self.review
         shared = {record.id: record for record in review.list_records()}
         ids = {review.work.id, *review.runs, *(review.progress.action_run_ids.values() if review.progress else ())}
@@ -147,6 +150,7 @@ class Takeover(Immutable):
         return [record.journal_fields for id, record in shared.items() if id not in known]
 
     def _list_own_records(self, reason: str, number: int) -> Iterator[dict[str, Any]]:
+        """Yield the records that note the takeover, and leave the run unfinished in this journal."""
         work = self.review.work
         takeover: dict[str, Any] = {
             "message": f"taken over from {work.owner}",

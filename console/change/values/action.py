@@ -48,19 +48,22 @@ class Parameter(Immutable, kw_only=True):
     """The meaning of a default that is not a real value, such as 0 for `unchanged`."""
     choices: tuple[str, ...] = ()
     hint: str = ""
-    """Shown beside its field in a form; empty: the choices, or the description."""
+    """The text beside its field in a form. If it is empty, the form shows the choices or the description."""
     minimum: float | None = None
     maximum: float | None = None
     tier: Tier | None = None
-    """Applies to targets of this tier only; None: to all."""
+    """The tier to whose targets the parameter applies; None if it applies to all."""
     applies_to: Callable[[Snapshot, str], bool] = lambda snapshot, target: True
     """Whether it applies to a target in the current state of the cluster."""
     propose_value: Callable[[Snapshot, str], ParameterValue] | None = None
     """Returns the value that it gets in this state of the cluster, unless one is given; None: always the default."""
     is_rare: bool = False
-    """Its default nearly always fits: a form shows it only on request."""
+    """Whether a form shows the parameter only on request, because its default nearly always fits."""
     omit_default_from_plan: bool = False
-    """Its default is left out of plans, so that their hashes are the same as without it. It must never change."""
+    """Whether plans leave the parameter out while it has its default.
+
+    Their hashes are then the same as without the parameter, so such a default must never change.
+    """
 
     @property
     def help(self) -> str:
@@ -95,12 +98,12 @@ class Parameter(Immutable, kw_only=True):
         return f"{value:.12g}s" if self.value_type is Duration and value else f"{value:.12g}"
 
     def format_for_field(self, value: ParameterValue) -> str:
-        """Like `format_value`, but a size is written as everywhere else on screen: `8 GiB`."""
+        """Return the value for the field of a form, with a size as everywhere else on screen: `8 GiB`."""
         is_size = self.value_type is ByteSize and value and not isinstance(value, str)
         return bytesize.format_exact_bytes(int(value)) if is_size else self.format_value(value)
 
     def format_current_value(self, value: ParameterValue) -> str:
-        """Like `format_for_field`, but a size that fills no whole unit is rounded: `~3.61 GiB`."""
+        """Return a current value for the field of a form. A size that fills no whole unit is rounded: `~3.61 GiB`."""
         text = self.format_for_field(value)
         is_odd_size = self.value_type is ByteSize and text.endswith("bytes")
         return f"~{bytesize.format_bytes(int(value))}" if is_odd_size else text
@@ -112,7 +115,7 @@ class Parameter(Immutable, kw_only=True):
 def make_deadline_parameters(
     default_s: float, description: str, condition: str, choices: tuple[str, ...], max_s: float = 86400
 ) -> tuple[Parameter, Parameter]:
-    """`--deadline` of a step that waits, and `--at-deadline`, which answers its question in advance."""
+    """Return the `--deadline` of a step that waits, and `--at-deadline`, which answers its question in advance."""
     choices = ("ask", *choices)
     question = f"Action if {condition} at the deadline"
     note = f"if {condition}: {', '.join(choices)}"
@@ -136,15 +139,15 @@ class CurrentParameterValue(Immutable, kw_only=True):
     implied_new_value: ParameterValue | None = None
     """The value that it gets if the parameter is not given, because another parameter changes it."""
     is_optional: bool = False
-    """The action also changes something without a new value."""
+    """Whether the action changes something even if this parameter gets no new value."""
 
     @property
     def next_value(self) -> ParameterValue:
-        """What it will be if the parameter is not given."""
+        """The value after the action, if the parameter is not given."""
         return self.value if self.implied_new_value is None else self.implied_new_value
 
     def is_changed_by(self, parameter: Parameter, text: str) -> bool:
-        """Not by an empty text or the current value. An invalid text counts, so that the plan reports it."""
+        """Whether the typed text asks for a change. An invalid text counts as one, so that the plan reports it."""
         if text.startswith("~") and text == parameter.format_current_value(self.next_value):
             return False
         try:
@@ -154,11 +157,11 @@ class CurrentParameterValue(Immutable, kw_only=True):
 
 
 CurrentParameterValues = Mapping[str, CurrentParameterValue]
-"""By the names of their parameters."""
+"""The current values, by the names of their parameters."""
 
 
 class ReverseAction(Immutable, kw_only=True):
-    """An action with its target and parameters, ready to be planned."""
+    """The action that rolls back a completed change, with its target and parameters."""
 
     action: str
     target: str
@@ -171,7 +174,7 @@ class ReverseAction(Immutable, kw_only=True):
 
 
 def make_reversal_finder(action: str) -> Callable[[Plan, Snapshot], ReverseAction]:
-    """For `Action.find_reversal`: this action on the same target."""
+    """Return an `Action.find_reversal` that chooses the named action, on the same target."""
     return lambda plan, before: ReverseAction(action=action, target=plan.target)
 
 
@@ -193,28 +196,31 @@ class Action(Immutable, kw_only=True):
     make_question: Callable[[str, Mapping[str, ParameterValue]], Question | None] = lambda target, given: None
     """A further question that depends on the given parameters; None if they are invalid."""
     changes_pools: bool = False
-    """Its steps can change servers on the load balancers. It is drafted without those that are down or unreachable."""
+    """Whether its steps can change servers on load balancers.
+
+    Its draft leaves out those that are down or unreachable.
+    """
     unmanaged_fix: str | None = None
-    """The way on behind a load balancer that is not managed, with `{}` for the target; None: it works there too."""
+    """What to do instead if the load balancer is not managed, with `{}` for the target; None if it works there too."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
     read_current_values: Callable[[Snapshot, str, Mapping[str, ParameterValue]], CurrentParameterValues] = (
         lambda snapshot, target, given: {}
     )
-    """What it changes on a target, with the given parameters; empty if that is unknown, or if it needs no value."""
+    """Returns the target's current values of what the action changes; empty if they are unknown or not needed."""
     would_repair_target: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
     """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
     keeps_target_in_service: Callable[[Plan], bool] = lambda plan: False
     """Whether this plan keeps its target in service; its effect is then OTHER, so a loss does not count as planned."""
     is_destructive: bool = False
-    """Removes or forces something: last in menus, and never preselected."""
+    """Whether it removes or forces something. Such an action comes last in menus, and is never preselected."""
     new_node_role: str = ""
     """The role that its target gets if that is not in the cluster file; empty: it must be there."""
     repairs_replica_set: bool = False
-    """Repairs a set that takes no writes: allowed without the lease, which such a set cannot store."""
+    """Whether it repairs a set that takes no writes. It may run without the lease, which such a set cannot store."""
     check_resume: Callable[[Snapshot, Plan], tuple[Check, ...]] | None = None
-    """Checks before an interrupted plan is resumed; None: those of a new plan."""
+    """Returns the checks before an interrupted plan is resumed; None if those of a new plan apply."""
     suggest_after_failure: Callable[[Snapshot, Plan], str] = lambda snapshot, plan: ""
     """A sentence that offers this action as a repair after a run of that plan has failed; empty if it is none."""
 
@@ -247,7 +253,10 @@ class Action(Immutable, kw_only=True):
 
     @property
     def extra_reads(self) -> ExtraReads:
-        """A plan that starts or stops a service also compares its size, to notice a resize by someone else."""
+        """The costly facts that are read only for its plans.
+
+        A plan that starts or stops a service also compares its size, to notice a resize by someone else.
+        """
         uses_size = self.tier in ("node", "balancer") or self.effect.stops_service
         size = ExtraReads.SIZE if uses_size else ExtraReads.NONE
         return size if self.tier == "replica_set" else size | ExtraReads.BALANCER_FILES
@@ -307,7 +316,7 @@ class Action(Immutable, kw_only=True):
         return {**{name: value for name, value in defaults.items() if name in names}, **stored}
 
     def check_typed_values(self, typed: Mapping[str, ParameterValue]) -> None:
-        """Raises PlanError for a text that is valid in a file, but that a person may have meant differently."""
+        """Raise PlanError for a typed size that is valid in a file, but that a person may have meant differently."""
         for name in (parameter.name for parameter in self.parameters if parameter.value_type is ByteSize):
             if problem := bytesize.describe_ambiguous_size(str(typed.get(name, ""))):
                 raise PlanError(problem, parameter=name)
@@ -322,4 +331,5 @@ class Action(Immutable, kw_only=True):
 
 
 def select_downtime_mark(parameters: Mapping[str, ParameterValue]) -> dict[str, ParameterValue]:
+    """Return only the parameter that marks a plan of a planned downtime; empty if it is not among them."""
     return {name: value for name, value in parameters.items() if name == DOWNTIME_PARAMETER}

@@ -16,7 +16,7 @@ class ServiceReading(Immutable, kw_only=True):
     """The counters and the Primary at one moment. Runbooks store it."""
 
     totals: Traffic | None = None
-    """Since the console started; None if no load balancer counts answers."""
+    """The requests since the console started; None if no load balancer counts answers."""
     missing_data_notes: tuple[str, ...] = field(default=(), name="uncounted")
     primary: str = ""
     term: int | None = None
@@ -66,7 +66,7 @@ class ClientImpact(Immutable, kw_only=True):
     """The outcomes of requests and the pause of writes in a period."""
 
     requests: Traffic | None = None
-    """None if they were not counted."""
+    """The requests that clients sent in the period; None if they were not counted."""
     missing_data_notes: tuple[str, ...] = ()
     """What `requests` does not include, and why."""
     election: PrimaryChange | None = None
@@ -85,7 +85,7 @@ class ClientImpact(Immutable, kw_only=True):
     proof_note: str = ""
     """Why it is not proved that clients are served at the end of the period."""
     slow_period: SlowPeriod | None = None
-    """None if none was measured."""
+    """The time in which requests were clearly slower; None if none was measured."""
 
     @property
     def has_traffic(self) -> bool:
@@ -93,13 +93,16 @@ class ClientImpact(Immutable, kw_only=True):
 
     @property
     def write_pause_s(self) -> float | None:
-        """None if there was always a Primary, or if it is unknown. Without `write_gap_s`, clients waited longer."""
+        """How long writes paused; None if there was always a Primary, or if it is unknown.
+
+        Without `write_gap_s` it is a lower bound: clients waited longer.
+        """
         if self.time_without_primary_s:
             return self.write_gap_s or self.time_without_primary_s
         return (self.write_gap_s or self.election.time_without_primary_s) if self.election else None
 
     def describe(self) -> str:
-        """`Clients: 3 of 41 requests failed; writes paused for 420 ms`; empty if there is nothing to report."""
+        """Return a text such as `Clients: 3 of 41 requests failed`; empty if there is nothing to report."""
         return f"Clients: {self.summary}" if self.summary else ""
 
     @property
@@ -133,7 +136,7 @@ class ClientImpact(Immutable, kw_only=True):
             yield self._describe_missing_data()
 
     def _describe_missing_data(self) -> str:
-        """Where nothing is counted, the probes are the measurement."""
+        """Return which requests were not counted, or the result of the probes if they are the only measurement."""
         if self.requests is None and self.probes.succeeded and not (self.probes.failed or self.outage):
             return f"{pluralize(self.probes.succeeded, 'test request')} to the site, none failed"
         return f"requests not counted: {', '.join(self.missing_data_notes)}"
@@ -195,7 +198,7 @@ def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImp
 
 
 def _describe_moves(before: ServiceReading, after: ServiceReading) -> Iterator[str]:
-    """A move makes the count incomplete, because no load balancer sees the connections that it breaks."""
+    """Yield a note for each virtual address that has moved: no load balancer counts the connections that broke."""
     for address, holder in before.holder_by_address.items():
         if after.holder_by_address.get(address, holder) != holder:
             yield f"{holder} lost any open connections when {address} moved"

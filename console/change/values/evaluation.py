@@ -26,11 +26,14 @@ FACTS_BY_QUESTION: Mapping[type[Question], Callable[[Inspection], object]] = {
     OperationQuestion: lambda inspection: None if inspection.problem else inspection,
     BackupLockQuestion: lambda inspection: None if inspection.problem else inspection,
 }
-"""What a proof compares; None if it was not read. Where absence is a fact too, it is the whole inspection."""
+"""Selects the facts that a proof compares from an inspection, or None if they were not read.
+
+Where absence is a fact too, it selects the whole inspection.
+"""
 
 
 class InspectionProofMixin:
-    """For a proof that compares the facts of one inspection, by default that of its `member`."""
+    """The base of a proof that compares the facts of one inspection, by default that of its `member`."""
 
     __slots__ = ()
     question_type: ClassVar[type[Question]]
@@ -55,7 +58,7 @@ class InspectionProofMixin:
 def evaluate_health(
     name: str, part: AppServer | Balancer | Member | SpareMember | None, since_s: float, success: str
 ) -> ProofResult:
-    """Whether this console has seen it up within `since_s` seconds."""
+    """Return a result that holds if this console has seen the node up within the last `since_s` seconds."""
     if part is None or is_outdated(part.age_s, since_s):
         return make_no_data_result(f"from {name}")
     if part.health is not Health.UP:

@@ -7,7 +7,7 @@ from console.base.values.immutable import Immutable
 from console.change.values.client_impact import ClientImpact
 
 NO_ANSWER = "no answer"
-"""Given at a deadline when nobody can be asked. The step fails, but an initial sync that it has met continues."""
+"""The answer at a deadline when nobody can be asked. The step fails, but an initial sync that it has met continues."""
 
 
 class EventKind(StrEnum):
@@ -35,25 +35,25 @@ class Event(Immutable, kw_only=True):
     run_id: str
     kind: EventKind
     step: int | None
-    """Counted from 1; None for the run as a whole."""
+    """The number of the step, from 1; None for the run as a whole."""
     message: str
     choices: tuple[str, ...] = ()
-    """The run waits for one of these answers, given with `Run.answer`."""
+    """The answers for one of which the run now waits. `Run.answer` gives it."""
     question: str = ""
     """The message without the choices."""
     client_impact: ClientImpact | None = None
-    """Only in the last event."""
+    """What clients got during the run. Only the last event has it."""
     note: str = ""
     """What a completed change has not achieved, such as moving sticky clients; only in the last event."""
     is_progress: bool = False
-    """The present state of a wait."""
+    """Whether the event only reports the present state of a wait."""
     is_minor: bool = False
-    """Progress that only updates figures: screens show it, and logs leave it out."""
+    """Whether it is progress that only updates figures. Screens show it, and logs leave it out."""
     output: str = ""
     """The masked end of the output of the run's command, so far."""
 
     @property
     def full_message(self) -> str:
-        """With what clients got."""
+        """The message, followed by what clients got."""
         clients = self.client_impact.describe() if self.client_impact else ""
         return join_sentences(self.message, clients) if clients else self.message

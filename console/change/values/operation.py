@@ -18,19 +18,19 @@ class Operation:
 
     __slots__ = ()
     causes_election: ClassVar[bool]
-    """It causes an election, or a reconfiguration that can lead to one: this must not happen twice in a short time."""
+    """Whether it causes an election, or a reconfiguration that can. That must not happen twice in a short time."""
     is_wait: ClassVar[bool] = False
-    """It changes nothing, so a stop may end its step at any time."""
+    """Whether it changes nothing, so that a request to stop may end its step at any time."""
     moves_primary: ClassVar[bool] = False
     moves_virtual_address: ClassVar[bool] = False
     changes_size: ClassVar[bool] = False
-    """It changes the size of a node, which is only read while a run needs it."""
+    """Whether it changes the size of a node. Sizes are only read while a run needs them."""
     writes_only_files: ClassVar[bool] = False
-    """It makes a change last, and has no effect on clients itself."""
+    """Whether it only makes a change last, and has no effect on clients itself."""
     has_unreadable_effect: ClassVar[bool] = False
-    """No read shows its effect, so the later steps of its run are judged with its prediction."""
+    """Whether no read shows its effect. The later steps of its run are then judged with its prediction."""
     needs_new_run: ClassVar[bool] = False
-    """A resumed run never sends it, because a second time could do harm, and its plan may come from the database."""
+    """Whether a resumed run must not send it: a second time could do harm, and its plan may come from the database."""
 
     def __init_subclass__(cls) -> None:
         required = ("apply", "causes_election", "format_command", "predict_snapshot")
@@ -127,7 +127,7 @@ class Operation:
         return ""
 
     def list_cluster_references(self) -> tuple[object, ...]:
-        """Its values that a console must see in the cluster itself before it takes over a run with it."""
+        """Return the values that a console must see in the cluster itself before it takes over a run with it."""
         assert isinstance(self, Immutable)
         return astuple(self)
 
@@ -136,7 +136,7 @@ class Operation:
         return ()
 
     def list_election_freezes(self) -> tuple[tuple[str, int], ...]:
-        """(address, seconds) of members that then cannot be elected for that time; 0: they can again."""
+        """Return (address, seconds) for each member that it keeps from being elected; 0 seconds ends such a freeze."""
         return ()
 
     def make_recheck_proof(self, proof: Proof) -> Proof | None:
@@ -145,7 +145,7 @@ class Operation:
 
 
 class NoSnapshotEffectMixin:
-    """For an operation whose effect only an inspection shows."""
+    """The base of an operation whose effect only an inspection shows."""
 
     __slots__ = ()
 
@@ -157,7 +157,7 @@ class NoSnapshotEffectMixin:
 
 
 class Wait(Immutable, Operation, tag="Wait"):
-    """Change nothing; the step is its proof."""
+    """The operation of a step that changes nothing, and only waits for its proof."""
 
     causes_election = False
     is_wait = True
@@ -173,5 +173,5 @@ class Wait(Immutable, Operation, tag="Wait"):
 
 
 def list_lasting_freezes(operations: Iterable[Operation]) -> dict[str, int]:
-    """For how many seconds each member cannot be elected after these operations, by its address; 0: it can again."""
+    """Return the seconds for which each member cannot be elected after these operations, by address; 0 if it can."""
     return dict(freeze for operation in operations for freeze in operation.list_election_freezes())

@@ -41,7 +41,7 @@ class PlanError(OperatorError):
     """No plan can be made (unknown target or parameter); the message names the nearest valid one."""
 
     def __init__(self, problem: str, *, parameter: str = "", unknown_name: str | None = None) -> None:
-        """`parameter` is the one with an invalid value; `unknown_name` is a node that was not found."""
+        """Make the error. `parameter` is the one with an invalid value; `unknown_name` is a node that was not found."""
         super().__init__(f"--{parameter}: {problem}" if parameter else problem)
         self.problem = problem
         self.parameter = parameter
@@ -64,7 +64,7 @@ class Check(Immutable, kw_only=True):
     fix: str = ""
     is_warning_only: bool = field(name="warns", default=False)
     is_harm: bool = False
-    """As a warning, it names a harm that the plan knows and cannot prevent, so the plan is not safe."""
+    """Whether its warning names a harm that the plan knows and cannot prevent. The plan is then not safe."""
     skipped_balancer: str = ""
     """A load balancer that the plan does not change, because this check has found it down."""
     unreachable_balancer: str = ""
@@ -74,11 +74,11 @@ class Check(Immutable, kw_only=True):
     unread_cause: ReasonCode | None = None
     """Why its subject could not be read; None if it was read."""
     preparation: Preparation | None = None
-    """For an unprepared host: each difference, and what corrects them."""
+    """How an unprepared host differs from what it needs, and what corrects that."""
     takes_over_lease: bool = False
     """Whether it warns of another run's expired lease."""
     is_consequence: bool = False
-    """Another check of its plan names why it has failed, so only the details show this one."""
+    """Whether another check of its plan names why it has failed. Only the details show such a check."""
 
     @classmethod
     def from_failed_read(cls, name: str, reason: str, *, fix: str = "") -> Check:
@@ -95,7 +95,10 @@ class Check(Immutable, kw_only=True):
         )
 
     def mark_if_unanswered(self, reason: str, fix: str = SLOW_READ_FIX) -> Check:
-        """If it has failed because a read was too slow, it says only that, and the plan waits for the next read."""
+        """Return the check, marked as unknown if it has failed only because a read was too slow.
+
+        The plan then waits for the next read.
+        """
         cause = classify(reason)
         if self.ok or cause.code not in PASSING_CAUSES:
             return self
@@ -112,7 +115,7 @@ class Check(Immutable, kw_only=True):
 
     @property
     def expected_text(self) -> str:
-        """With the fix only if the check has failed."""
+        """What was expected, followed by the fix if the check has failed."""
         return self.expected if self.ok else self.expected_with_fix
 
     @property
@@ -146,12 +149,12 @@ class Step(Immutable, kw_only=True):
     op: Operation
     proof: Proof
     precondition: Proof | None = field(name="expects", default=None)
-    """Must hold right before the operation; otherwise the step is not started."""
+    """What must hold right before the operation; otherwise the step is not started."""
     undo: Operation | None = None
     undo_proof: Proof | None = field(name="undone", default=None)
-    """Must hold after the rollback."""
+    """What must hold after the rollback."""
     undo_note: str = field(name="undo_says", default="")
-    """Without `undo`: why there is no rollback. With `undo`: what the rollback does."""
+    """What the rollback does, or why there is none if the step has no `undo`."""
     undo_leftover: str = ""
     """What stays changed after the rollback, as a clause; empty if the rollback is exact."""
     timeout_s: float = field(name="patience_s", default=15.0)
@@ -161,9 +164,9 @@ class Step(Immutable, kw_only=True):
     timeout_choices: tuple[str, ...] = field(name="asks", default=())
     """Choices for the operator at the timeout; empty: the plan is rolled back."""
     undo_failure_stops_rollback: bool = field(name="bears", default=False)
-    """If the rollback of this step fails, earlier steps are not rolled back."""
+    """Whether the earlier steps stay as they are if the rollback of this step fails."""
     failure_warning: str = ""
-    """If it is set, a failure of this step rolls nothing back: the run continues, and ends with this sentence."""
+    """The sentence with which the run ends if this step fails. If it is set, the run continues after that failure."""
     keeps_away: bool = False
     """Whether it lowers the priority of a member, so that this member causes no election of its own."""
     hands_back: bool = False
@@ -172,7 +175,7 @@ class Step(Immutable, kw_only=True):
     They replace an election that the member would otherwise call. If one fails, the steps before them stay.
     """
     prepares_host: bool = False
-    """It is one of the first steps, which prepare a new host. The plan is checked again after the last of them."""
+    """Whether it is one of the first steps, which prepare a new host. The plan is checked again after the last one."""
     end_sessions_operation: Operation | None = field(name="ends", default=None)
     """Operation of the choice `end-sessions`."""
     command: str = ""
@@ -189,11 +192,11 @@ class PlannedHold(Immutable, kw_only=True, tag="Holding"):
     """The hold that is recorded for the target when its plan is done."""
 
     admin_state: Admin = field(name="admin")
-    """READY: ends an earlier hold."""
+    """The state in which the target is held. READY ends an earlier hold."""
     duration_s: float | None = field(name="for_s", default=None)
-    """None: until the server is set to ready."""
+    """How long the hold lasts; None: until the server is set to ready."""
     service_stopped: bool = field(name="stopped", default=False)
-    """The service is stopped, too: `start` ends the hold."""
+    """Whether the service is stopped too, so that `start` ends the hold."""
     fault: str = ""
     """This field and the following ones are as in `Hold`."""
     is_downtime: bool = False
@@ -214,7 +217,7 @@ class Plan(Immutable, kw_only=True):
     """What an action would do to one target, made from one snapshot."""
 
     action: str = ""
-    """Set by `Action.make_plan`, as are effect, target, parameters and cluster."""
+    """The name of the action. `Action.make_plan` sets it, and also effect, target, parameters and cluster."""
     effect: Effect = Effect.OTHER
     target: str = ""
     parameters: Mapping[str, str | int | float] = field(default_factory=dict)
@@ -223,7 +226,7 @@ class Plan(Immutable, kw_only=True):
     checks: tuple[Check, ...] = ()
     steps: tuple[Step, ...] = ()
     impact: Impact = UNGRADED
-    """Set by the planner, after everything else."""
+    """The grade and its reasons. The planner sets it after everything else."""
     risks: tuple[Risk, ...] = ()
     """What the grade must consider beside the predictions of its operations."""
     reassurance: str = ""
@@ -233,19 +236,19 @@ class Plan(Immutable, kw_only=True):
     notes: tuple[str, ...] = ()
     """Facts to know before confirming, such as what a drain does not stop."""
     hold: PlannedHold | None = None
-    """None: no hold is recorded."""
+    """The hold that is recorded when the plan is done; None if there is none."""
     detour: Detour | None = None
-    """The `undo_note` of that step announces it."""
+    """What runs if clients fail after a step that cannot be reversed. The `undo_note` of that step announces it."""
     may_end_downtime: bool = False
     """Whether it was made during a planned downtime, and may let clients in."""
     overridden_hold_owner: str = field(name="held_by", default="")
     """Another operator, whose stop or hold of the target this plan ends."""
     new_node: NewNode | None = None
-    """The lines for a target that is not in the cluster file."""
+    """The lines of the cluster file for a target that is not in it yet."""
     changed_lines: Uncompared[tuple[str, ...]] = ()
-    """Those of its operations. A stored plan lacks them."""
+    """The lines that its operations change in files. A stored plan lacks them."""
     hash_version: int = 2
-    """1 for a plan that Watchkeeper 0.1 has stored."""
+    """How the hash is computed: 1 for a plan that Watchkeeper 0.1 has stored."""
 
     def add_risk(self, kind: RiskKind, text: str) -> Plan:
         return replace(self, risks=(*self.risks, Risk(kind, text)))
@@ -261,7 +264,7 @@ class Plan(Immutable, kw_only=True):
         return sum(step.prepares_host for step in self.steps)
 
     def list_steps_to_roll_back(self, last: int) -> range:
-        """The numbers from `last` downwards. Once a new node has begun to join, its host stays prepared."""
+        """Return the step numbers from `last` downwards. Once a new node has begun to join, its host stays prepared."""
         return range(last, self.preparation_length if last > self.preparation_length else 0, -1)
 
     @property
@@ -303,12 +306,15 @@ class Plan(Immutable, kw_only=True):
 
     @property
     def is_safe_with_warnings(self) -> bool:
-        """The impact is safe, but a check has failed, at least with a warning: then it is not called safe."""
+        """Whether the impact is safe although a check warns or has failed. Such a plan is not called safe."""
         return self.impact.grade is SafetyGrade.SAFE and not all(check.ok for check in self.checks)
 
     @property
     def all_risks(self) -> tuple[Risk, ...]:
-        """Its own risks, and one for each warning of a harm. The short form omits these, as it has the warnings."""
+        """The plan's own risks, and one for each warning of a harm.
+
+        The short form omits the latter: it has the warnings.
+        """
         harms = (check for check in self.checks if check.is_harm and check.result == "warning")
         return *self.risks, *(Risk(RiskKind.WEAKNESS, Abridged(f"{check.name}: {check.actual}")) for check in harms)
 
@@ -324,7 +330,7 @@ class Plan(Immutable, kw_only=True):
 
     @property
     def text_to_type(self) -> str | None:
-        """The cluster for an unsafe plan, the target for a degraded one, and nothing for a safe one.
+        """The name that confirms the plan: the cluster if it is unsafe, the target if degraded, and None if safe.
 
         A safe plan also needs the target if it ends another operator's hold, or if something could not be read. It
         needs the cluster if it takes over the lease of an unfinished change.
@@ -346,7 +352,7 @@ class Plan(Immutable, kw_only=True):
 
     @property
     def risk_description(self) -> str:
-        """Completes "This plan …"."""
+        """Why the plan needs a typed name, as the rest of a sentence that begins with "This plan"."""
         if self.overridden_hold_owner:
             return f"ends the stop or hold of {self.target} by {self.overridden_hold_owner}"
         if self.unreachable_balancers and self.impact.grade is not SafetyGrade.UNSAFE:
@@ -404,12 +410,15 @@ class Plan(Immutable, kw_only=True):
 
 
 def _omit_check_results(state: Mapping[str, str]) -> dict[str, str]:
-    """`ready, check up` becomes `ready`."""
+    """Return the state without the results of health checks: `ready, check up` becomes `ready`."""
     return {key: value.partition(", check ")[0] for key, value in state.items()}
 
 
 def _describe_state_change(key: str, before: str | None, after: str | None) -> str:
-    """The stored values must stay as they are, also those that are not meant for people."""
+    """Return how one value of a fingerprint has changed, in words.
+
+    The stored values must stay as they are, so those that are not meant for people are translated here.
+    """
     if before in UNREAD_VALUES:
         return f"{key} was read for the first time"
     if after in UNREAD_VALUES:
@@ -455,7 +464,10 @@ def _diff_step(before: Step, after: Step) -> Iterator[str]:
 
 
 def describe_blocking_checks(checks: Iterable[Check]) -> str:
-    """Consequences are left out, unless there is nothing else: an empty text means that nothing has failed."""
+    """Return the failed checks as one text, which is empty only if nothing has failed.
+
+    Checks that are a consequence of another are left out, unless there is nothing else.
+    """
     failed = list(checks)
     causes = [check for check in failed if not check.is_consequence]
     return "; ".join(check.describe() for check in causes or failed)

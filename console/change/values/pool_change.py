@@ -9,9 +9,9 @@ class PoolChange(Immutable, kw_only=True):
     """The steps that bring a server into a state, and what its plan must say about them."""
 
     steps: tuple[Step, ...] = ()
-    """Those that change the running load balancers, and wait for the effect."""
+    """The steps that change the running load balancers, and wait for the effect."""
     line_steps: tuple[Step, ...] = ()
-    """Those that make the change last. They come later, so a plan can put steps of its own before them."""
+    """The steps that make the change last. They come later, so a plan can put steps of its own before them."""
     checks: tuple[Check, ...] = ()
     risks: tuple[Risk, ...] = ()
     notes: tuple[str, ...] = ()

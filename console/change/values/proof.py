@@ -15,20 +15,23 @@ class ProofResult(Immutable):
     is_satisfied: bool
     message: str
     is_unchanged: bool = False
-    """The state is still that from before the operation."""
+    """Whether the state is still that from before the operation."""
     is_data_missing: bool = False
-    """There is no data yet to decide it."""
+    """Whether the data to decide the proof is still missing."""
     is_permanent_failure: bool = False
-    """It cannot hold any more: waiting is pointless."""
+    """Whether the proof cannot hold any more, so that waiting is pointless."""
     is_partly_applied: bool = False
-    """A part of the operation is in effect, so that earlier steps cannot be repeated; the rest can follow."""
+    """Whether a part of the operation is in effect. Earlier steps then cannot be repeated; the rest can follow."""
     is_advancing: bool = False
     is_copying: bool = False
-    """Its member is in an initial sync that the plan has not begun, so the step must wait as for a copy of data."""
+    """Whether the member is in an initial sync that the plan has not begun.
+
+    The step then waits as for a copy of data.
+    """
     caveat: str = ""
-    """It holds only in part, or by assumption. The result of the run has this sentence."""
+    """A sentence for the result of the run, if the proof holds only in part or by assumption."""
     has_command_failed: bool = False
-    """A command has ended, and has not succeeded. Nothing is left to wait for."""
+    """Whether a command has ended without success, so that nothing is left to wait for."""
     output: str = ""
     """The masked end of a command's output. It is no part of the message, because messages are shared and reported."""
 
@@ -47,7 +50,7 @@ class ProofMonitor(Protocol):
     """Evaluates one proof again and again, with reads of its own."""
 
     async def evaluate(self, snapshot: Snapshot, since_s: float, *, sessions_ended: bool) -> ProofResult:
-        """With `sessions_ended`, the operator has accepted that requests fail."""
+        """Return the present result. With `sessions_ended`, the operator has accepted that requests fail."""
 
 
 class Proof:
@@ -55,11 +58,11 @@ class Proof:
 
     __slots__ = ()
     waits_for_sessions: ClassVar[bool] = False
-    """It holds when the requests that a server was working on have ended."""
+    """Whether the proof waits until the requests that a server was working on have ended."""
     waits_for_copy: ClassVar[bool] = False
-    """It holds when a member has copied all data. That can take hours, so its step holds no lock."""
+    """Whether the proof waits until a member has copied all data. That can take hours, so its step holds no lock."""
     waits_for_command: ClassVar[bool] = False
-    """It holds when a command has succeeded, whose output its step shows meanwhile."""
+    """Whether the proof waits until a command has succeeded. Its step shows the output meanwhile."""
 
     @property
     @abstractmethod
@@ -73,12 +76,12 @@ class Proof:
 
     @abstractmethod
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Use only data that is at most `since_s` seconds old; the result names the first difference."""
+        """Return whether the proof holds on data at most `since_s` seconds old, or else the first difference."""
 
     def is_confirmed_by_requests(self, snapshot: Snapshot) -> bool:
         """Whether enough successful requests show as much as the time for which its step wants it to hold."""
         return False
 
     def make_monitor(self, plugins: PluginInstances, deadline_s: float) -> ProofMonitor | None:
-        """For a proof that needs more than a snapshot while its step runs."""
+        """Return a monitor if the proof needs more than a snapshot while its step runs; otherwise None."""
         return None
