@@ -40,14 +40,14 @@ from console.cluster.snapshot.preparation import Corrections, NeededFile, Prepar
 from console.cluster.snapshot.services import list_service_peers
 
 FILE_TIMEOUT_S = 60.0
-"""The proof compares the whole host again."""
+"""The time limit of a step that changes a file. Its proof compares the whole host again."""
 LATER_CHECKS_BY_ROLE = {"member": "its data, version and connections", "app": "its key and version"}
 
 
 def make_preparation_steps(
     snapshot: Snapshot, name: str, role: str, parameters: Mapping[str, ParameterValue]
 ) -> tuple[Step, ...]:
-    """Empty if the host is prepared, or if a person must do it."""
+    """Return the steps that prepare a new host; none if it is prepared, or if a person must do it."""
     node = snapshot.find_node(name)
     if node is None or not may_prepare(parameters):
         return ()
@@ -73,7 +73,7 @@ def may_prepare(parameters: Mapping[str, ParameterValue]) -> bool:
 
 
 def begin_with_preparation(plan: Plan, name: str, steps: Sequence[Step]) -> Plan:
-    """The draft of an action after these steps. Its confirmation then holds only for exactly these files."""
+    """Return the draft with these steps first. Its confirmation then holds only for exactly these files."""
     if not (steps and plan.steps):
         return plan
     join, *rest = plan.steps
@@ -87,7 +87,7 @@ def begin_with_preparation(plan: Plan, name: str, steps: Sequence[Step]) -> Plan
 
 
 def find_obstacle(snapshot: Snapshot, node: Node, corrections: Corrections) -> str:
-    """Rule 1: why the console leaves these corrections to a person; empty if it may make them."""
+    """Return why the console leaves these corrections to a person (rule 1); empty if it may make them."""
     spare = _find_spare(snapshot, node.name)
     if corrections.obstacle:
         return corrections.obstacle
@@ -111,7 +111,7 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember | None:
 
 
 def _needs_restart(snapshot: Snapshot, node: Node, found: Preparation) -> bool:
-    """A program that is only slow to answer is not restarted."""
+    """Whether the node's program needs a restart to be ready to join. One that is only slow to answer does not."""
     if spare := _find_spare(snapshot, node.name):
         return (
             bool(found.differences or found.deviations) or spare.health is Health.DOWN or spare.awaits_config is False
@@ -120,7 +120,7 @@ def _needs_restart(snapshot: Snapshot, node: Node, found: Preparation) -> bool:
 
 
 def _has_wrong_key(snapshot: Snapshot, name: str) -> bool:
-    """False also if it is unknown which key is the right one."""
+    """Whether the server's key differs from the right one; False if it is unknown which is right."""
     own = (each for each in list_differences(snapshot) if each.node == name and not each.is_expected_value_unknown)
     return any(difference.item.kind is ComparedItemKind.KEY_FILE for difference in own)
 
@@ -138,7 +138,9 @@ def _needs_person(snapshot: Snapshot, name: str, found: Preparation) -> bool:
 
 
 def _make_stop_steps(node: Node, role: str) -> Iterator[Step]:
-    """The stop comes first, so that a rollback starts the service with its former files.
+    """Yield the stop, unless the service is stopped.
+
+    It comes first, so that a rollback starts it with its former files.
 
     That of a server gets the usual tests, because a process that it misses would keep the wrong key.
     """

@@ -13,7 +13,7 @@ from console.cluster.snapshot import Admin, Snapshot
 
 
 def add_detour(snapshot: Snapshot, plan: Plan, name: str) -> Plan:
-    """The plan with that rollback, if this load balancer is reloaded while it has the clients."""
+    """Return the plan with a detour to the standby, if this load balancer is reloaded while it has the clients."""
     own = find_balancer(snapshot, name).failover
     moves_first = any(step.op.moves_virtual_address for step in plan.steps)
     if own is None or moves_first or explain_missing_detour(snapshot, name):

@@ -49,7 +49,10 @@ RESTORE_TIMEOUT_S = 60.0
 def make_address_release_steps(
     snapshot: Snapshot, own: FailoverStatus, *, loses_pools: bool = True
 ) -> tuple[Step, ...]:
-    """Give up the addresses. With `loses_pools`, later steps reset its pools, which a rollback restores first."""
+    """Return the steps with which a load balancer gives up its virtual addresses.
+
+    With `loses_pools`, later steps reset its pools, which a rollback restores first.
+    """
     if own.is_stopped_and_disabled:
         return ()
     name = own.node
@@ -80,7 +83,10 @@ def gives_up_address(plan: Plan) -> bool:
 
 
 def plan_pool_restore(snapshot: Snapshot, name: str) -> RestorePools:
-    """From the load balancer that has its clients meanwhile, or any other in service; never one that ignores a hold."""
+    """Return the operation that gives this load balancer the pool state of a peer.
+
+    That peer has its clients meanwhile, or is any other in service. It is never one that ignores a hold.
+    """
     up = [b.name for b in snapshot.balancers if b.health is Health.UP and b.name != name]
     preferred = (*list_successor_balancers(snapshot, name), *up)
     others = (other for other in preferred if other in up and not is_balancer_out_of_vip_rotation(snapshot, other))
@@ -105,7 +111,7 @@ def make_pool_restore_steps(restore: RestorePools) -> tuple[Step, ...]:
 
 
 def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestorePools | None) -> tuple[Step, ...]:
-    """Restore its pools, and only then let it take addresses again."""
+    """Return the steps that restore a load balancer's pools, and only then let it take addresses again."""
     name = own.node
     steps = make_pool_restore_steps(restore) if restore else ()
     election_s = estimate_election_s(snapshot, name)
@@ -128,7 +134,10 @@ def make_rejoin_steps(snapshot: Snapshot, own: FailoverStatus, restore: RestoreP
 
 
 def _may_unread_peer_serve(snapshot: Snapshot, name: str) -> bool:
-    """Then this load balancer can be neither compared with that peer, nor given the state of its pools."""
+    """Whether a peer that cannot be read may serve clients, while no other is known to be able to take over.
+
+    This load balancer can then be neither compared with that peer, nor given the state of its pools.
+    """
     peers = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts if host.node != name)
     is_unread = any(b and b.health is Health.UNKNOWN for b in (snapshot.find_balancer(host.node) for host in peers))
     return is_unread and may_peer_serve(snapshot, name) and not list_successor_balancers(snapshot, name)
@@ -164,7 +173,7 @@ def make_state_fingerprint(snapshot: Snapshot, name: str) -> tuple[tuple[str, st
 def add_steps_around_start(
     snapshot: Snapshot, plan: Plan, name: str, parameters: Mapping[str, ParameterValue], *, service_runs: bool
 ) -> Plan:
-    """The plan that starts its service, extended so that it gets the state of the pools before it gets clients."""
+    """Extend the start of a load balancer, so that it gets the state of the pools before it gets clients."""
     own = find_balancer(snapshot, name).failover
     if service_runs and (own is None or own.is_running):
         return plan
@@ -184,7 +193,10 @@ def add_steps_around_start(
 def _add_failover_steps(
     snapshot: Snapshot, plan: Plan, own: FailoverStatus, restore: RestorePools, *, service_runs: bool
 ) -> Plan:
-    """Where that is possible, it takes no address until its pools are restored."""
+    """Return the plan with steps that keep the load balancer from its addresses until its pools are restored.
+
+    Where that is impossible, the steps only restore the pools.
+    """
     name = own.node
     # A stopped service must be repaired even if the addresses cannot be read or changed.
     checks = [replace(check, is_warning_only=not service_runs) for check in check_failover_controllable(own)]
@@ -220,7 +232,7 @@ def _add_failover_steps(
 
 
 def list_move_risks(snapshot: Snapshot, own: FailoverStatus) -> Iterator[Risk]:
-    """For a plan that takes the addresses from this host."""
+    """Yield the risks of a plan that takes the addresses from a load balancer that is not up."""
     if own.held_addresses and find_balancer(snapshot, own.node).health is not Health.UP:
         yield from _list_held_backend_risks(snapshot)
 
@@ -241,14 +253,18 @@ def _list_held_backends(snapshot: Snapshot) -> set[str]:
 
 
 def _list_held_backend_risks(snapshot: Snapshot) -> Iterator[Risk]:
-    """For a load balancer that gets the clients of one that is not up, and follows holds that the other may lack."""
+    """Yield a risk if operators hold all servers of a backend.
+
+    It applies to a load balancer that gets the clients of one that is not up, and follows holds that the other may
+    lack.
+    """
     if empty := _list_held_backends(snapshot):
         harm = f"operators hold all servers of {join_names(empty)}, so clients get errors until `ready` returns one"
         yield Risk(RiskKind.CLIENT_HARM, harm)
 
 
 def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service_runs: bool) -> str:
-    """Why clients may get less from it than from a peer, now or when that peer returns; empty if there is no reason."""
+    """Return why clients may get less from this load balancer than from a peer, now or later; empty if they do not."""
     name = own.node
     if _may_unread_peer_serve(snapshot, name):
         return f"{name} may take the clients of a load balancer that cannot be read"

@@ -53,7 +53,10 @@ def find_missed_changes(snapshot: Snapshot, source: str) -> MissedChanges:
 def add_configuration_steps(
     snapshot: Snapshot, plan: Plan, restore: RestorePools, parameters: Mapping[str, ParameterValue], *, is_exposed: bool
 ) -> Plan:
-    """`is_exposed`: the plan starts its service, and nothing keeps clients away until the pools are restored."""
+    """Return the plan with steps that write the missed changes, and with the risks that remain.
+
+    With `is_exposed`, the plan starts the service, and nothing keeps clients away until the pools are restored.
+    """
     name = restore.balancer
     target = _read_configuration(snapshot, name)
     source = make_balancer_view(snapshot, restore.source_balancer)
@@ -88,7 +91,7 @@ def _list_names(snapshot: Snapshot, name: str, source: str) -> Iterator[ChangedS
 
 
 def _read_configuration(snapshot: Snapshot, name: str) -> BalancerView:
-    """Without the backends of a host that does not answer, because they are only as last seen."""
+    """Return the view of a load balancer; without backends if it does not answer, as they are only as last seen."""
     view = make_balancer_view(snapshot, name)
     return replace(view, pools=()) if find_balancer(snapshot, name).health is Health.UNKNOWN else view
 
@@ -105,7 +108,10 @@ def _make_step(restore: RestorePools) -> Step:
 
 
 def _list_reached_servers(target: BalancerView, restore: RestorePools, *, is_written: bool) -> Iterator[str]:
-    """Those that are out of service or removed, but may be ready in a new process. Unknown lines prove nothing."""
+    """Yield the servers that are out of service or removed, but may be ready in a new process.
+
+    A server whose line is unknown counts as one of them.
+    """
     for server in (server for server in restore.disabled_servers if server.admin_state is not Admin.READY):
         backends = (backend for backend in target.pools if server.backend in ("", backend.name))
         found = [(pool, line) for pool in backends if (line := find_counterpart(index_servers(pool.written), server))]
@@ -124,7 +130,7 @@ def _list_reached_servers(target: BalancerView, restore: RestorePools, *, is_wri
 def _list_late_servers(
     target: BalancerView, source: BalancerView, restore: RestorePools, edits: Sequence[LineEdit]
 ) -> Iterator[str]:
-    """Those that the restore adds only after the start, because they get no line before it."""
+    """Yield the servers that the restore adds only after the start, because they get no line before it."""
     lines = index_servers(line for backend in target.pools for line in backend.written)
     new_lines = {edit.location.server for edit in edits}
     for other in source.servers:
@@ -134,7 +140,7 @@ def _list_late_servers(
 
 
 def _list_lacking_servers(target: BalancerView, source: BalancerView, restore: RestorePools) -> Iterator[str]:
-    """Those that somebody has configured only on the source; the restore adds all others."""
+    """Yield the servers that somebody has configured only on the source. The restore adds all others."""
     for backend in (backend for backend in target.pools if backend.written):
         lines = index_servers(backend.written)
         for other in source.servers:
@@ -144,7 +150,7 @@ def _list_lacking_servers(target: BalancerView, source: BalancerView, restore: R
 
 
 def _check_is_read(target: BalancerView) -> Iterator[Check]:
-    """The plan waits for a configuration that is still being read."""
+    """Yield a warning for a configuration that is still being read, so that the plan waits for it."""
     for backend in target.pools:
         if classify(backend.refuses_lines).code is ReasonCode.NOT_READ:
             yield Check.from_failed_read(f"configuration file of {target.balancer}", backend.refuses_lines)

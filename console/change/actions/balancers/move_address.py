@@ -21,7 +21,7 @@ from console.cluster.snapshot.activity import Effect
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Give up the addresses; the host becomes a standby again, unless it would take them back or cannot serve."""
+    """Plan the move. The host then becomes a standby, unless it would take the addresses back or cannot serve."""
     balancer = find_balancer(snapshot, target)
     if (own := balancer.failover) is None:
         raise PlanError(f"{target} has no virtual address: add `failover` to its [[nodes]] table")

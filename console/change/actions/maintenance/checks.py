@@ -27,7 +27,7 @@ def find_data_member(snapshot: Snapshot, name: str) -> Member:
 
 
 def check_inspection_succeeded(inspection: Inspection, found: str) -> Check:
-    """Its facts were read, and may be changed."""
+    """Check that the facts of an inspection were read, and may be changed."""
     problem = inspection.problem
     return Check(
         name=inspection.request.subject,
@@ -39,7 +39,7 @@ def check_inspection_succeeded(inspection: Inspection, found: str) -> Check:
 
 
 def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
-    """The files of a member that does not answer are changed only on a machine with its address or name.
+    """Return a failed check if a member does not answer, and its machine is not proved by its address or name.
 
     A running member proves its machine by its process.
     """

@@ -26,7 +26,7 @@ DELETE_TIMEOUT_S = 600.0
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One step, which always needs a typed confirmation; none if there is no old data."""
+    """Plan the deletion, which always needs a typed confirmation. Without old data, the plan has no step."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(DataQuestion(target))
     data = inspection.data_directory

@@ -21,7 +21,7 @@ PARTIAL_WRITE_WARNING = "it may write: outside a transaction, its changes so far
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One step; an operation that may write needs a typed confirmation."""
+    """Plan the end of the operation. If that operation may write, the plan needs a typed confirmation."""
     checks.find_data_member(snapshot, target)
     if not OPERATION_ID_PATTERN.fullmatch(operation_id := str(parameters["id"])):
         expected = f"expected an ID such as 4711-1a2b3c4d, as `watchkeeper operations {target}` lists it"

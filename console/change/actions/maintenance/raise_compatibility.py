@@ -30,7 +30,7 @@ STEP_TIMEOUT_S = 300.0
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Raise it to the newest series that any member runs; all must run it."""
+    """Plan to raise the version to the newest series that any member runs. All members must run that series."""
     primary = snapshot.replica_set.primary
     configured = list_configured_members(snapshot)
     member = members.find_member(snapshot, target) if target else primary

@@ -18,7 +18,7 @@ from console.ports.protocols import ReleasesBackupLocks
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One step, which always needs a typed confirmation; none without a lock."""
+    """Plan the release, which always needs a typed confirmation. Without a lock, the plan has no step."""
     member = checks.find_data_member(snapshot, target)
     title = f"Release the backup lock of {target}"
     inspection = snapshot.get_inspection(BackupLockQuestion(target))

@@ -34,7 +34,7 @@ from console.ports.protocols import ResizesOplog
 
 MIN_SIZE_BYTES = 990 * MIB
 MAX_SIZE_BYTES = 2**50
-"""MongoDB's limits."""
+"""The largest oplog that MongoDB accepts; MIN_SIZE_BYTES is the smallest."""
 MAX_RETENTION_HOURS = 8760
 KEEP_CURRENT_RETENTION = -1.0
 RESERVED_DISK_FRACTION = 0.1
@@ -55,7 +55,7 @@ PARAMETERS = (
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Store the retention, which a restart would forget, then change the running member."""
+    """Plan to store the retention, which a restart would forget, and then to change the running member."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(OplogQuestion(target))
     oplog = inspection.oplog
@@ -122,7 +122,10 @@ def _check_config(name: str, oplog: OplogInfo, required: bool) -> Check:
 
 
 def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float) -> Iterator[Check]:
-    """MongoDB accepts any size. Compression is not counted, because encrypted values do not compress."""
+    """Check that the disk has room for a growing oplog, because MongoDB accepts any size.
+
+    Compression is not counted, because encrypted values do not compress.
+    """
     if size_bytes <= oplog.size_bytes and hours <= oplog.retention_hours:
         return
     name = f"free disk space of {member.name}"
@@ -151,7 +154,7 @@ def _check_disk(member: Member, oplog: OplogInfo, size_bytes: int, hours: float)
 def _check_shrinking(
     snapshot: Snapshot, member: Member, oplog: OplogInfo, size_bytes: int, hours: float
 ) -> Iterator[Check]:
-    """No member may lose the entries that it has yet to copy."""
+    """Check that a smaller oplog takes no entries from a member that has yet to copy them."""
     copies = [other for other in snapshot.replica_set.members if other.configured and other.data_bearing]
     absent = [m.name for m in copies if m.lag_s is None or not check_member_state(m, checks.SERVING_STATES).ok]
     yield Check(

@@ -107,7 +107,7 @@ def _check_node(node: Node) -> Iterator[Check]:
 
 
 def _check_delay(member: Member) -> Iterator[Check]:
-    """A delayed member is kept for its older data, which no other member can give back."""
+    """Warn if the member is delayed: it is kept for its older data, which no other member can give back."""
     if member.delay_s:
         yield Check(
             name=f"delayed copy on {member.name}",
@@ -203,7 +203,10 @@ def _suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """The directory must be that of the plan; the steps that stop and move check the other members themselves."""
+    """Check that the data directory is still that of the plan, and has room.
+
+    The steps that stop and move check the other members themselves.
+    """
     proof = next(step.proof for step in plan.steps if isinstance(step.proof, PreResyncDataInState))
     result = proof.evaluate(snapshot, inf)
     data = snapshot.get_inspection(proof.question).data_directory

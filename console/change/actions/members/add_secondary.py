@@ -43,7 +43,10 @@ CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 
 
 def _propose_votes(snapshot: Snapshot, target: str) -> int:
-    """No vote beside 3, 5 or 7 voters: it would raise the majority, but not the number of members that may fail."""
+    """Return the votes of a new member unless they are given: 0 beside 3, 5 or 7 voters, and otherwise 1.
+
+    A further vote would then raise the majority, but not the number of members that may fail.
+    """
     votes = snapshot.replica_set.votes
     return 0 if votes > 1 and votes % 2 else 1
 
@@ -215,7 +218,7 @@ def _list_notes(snapshot: Snapshot, spare: SpareMember, votes: int) -> tuple[str
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """After it was added, only the checks of the replica set; before, those of a new plan."""
+    """Return the checks of a new plan; once the member is added, only those of the replica set."""
     member = snapshot.find_member(plan.target)
     if member and member.configured:
         votes = int(plan.parameters["votes"])

@@ -59,7 +59,7 @@ def check_spare_can_join(snapshot: Snapshot, spare: SpareMember, votes: int) -> 
 
 
 def check_set_can_grow(snapshot: Snapshot, spare: SpareMember, votes: int) -> Iterator[Check]:
-    """Those of the checks that do not need the mongod of the spare member."""
+    """Yield the checks that do not need the mongod of the spare member."""
     replica_set = snapshot.replica_set
     members = [member for member in replica_set.members if member.configured]
     yield _check_active_votes(members)
@@ -83,7 +83,7 @@ def list_setup_checks(snapshot: Snapshot, spare: SpareMember) -> list[Check]:
 
 
 def check_kernel(snapshot: Snapshot, spare: SpareMember) -> Iterator[Check]:
-    """Only a kernel that is known to fail is reported. A mongod that answers on it may have a workaround."""
+    """Yield a failed check for a kernel that is known to fail; a warning if mongod answers, perhaps by a workaround."""
     result = snapshot.get_inspection(NewMemberQuestion(spare.name)).verification
     if result and result.is_passed is False:
         yield Check(
@@ -146,7 +146,7 @@ def _check_data(spare: SpareMember) -> Check:
 
 
 def _check_databases(spare: SpareMember) -> Check:
-    """Only a warning, because databases make the plan unsafe, as does a list that cannot be read."""
+    """Warn of databases that the initial sync would delete. They make the plan unsafe, as does an unread list."""
     if spare.databases is None:
         value = f"not checked: {spare.databases_problem or 'its plugin does not list them'}"
         fix = "set `data_path` of its node, and install the rules that `watchkeeper config roles` prints"
@@ -164,7 +164,10 @@ def _check_databases(spare: SpareMember) -> Check:
 
 
 def _check_short_name(members: list[Member], spare: SpareMember) -> Iterator[Check]:
-    """Clients connect to the name in the configuration, and may have another search domain than the members."""
+    """Warn of a short host name where all members have full ones.
+
+    Clients connect to the name in the configuration, and may have another search domain than the members.
+    """
     host = split(spare.address)[0]
     domains = {get_dns_domain(split(member.address)[0]) for member in members}
     if domains and all(domains) and not is_ip(host) and not get_dns_domain(host):
@@ -197,7 +200,10 @@ def _check_identity(members: list[Member], spare: SpareMember) -> Check:
 
 
 def _check_connections(members: list[Member], spare: SpareMember) -> Check:
-    """A test without a result refuses too, but is not reported as a closed path."""
+    """Check that the host of each member can connect to the spare member.
+
+    A test without a result refuses too, but is not reported as a closed path.
+    """
     reached = dict(spare.reached_by)
     problems = dict(spare.connection_test_problems)
     closed = [m.name for m in members if reached.get(m.name) is False]
@@ -239,7 +245,10 @@ def _check_loopback(members: list[Member], spare: SpareMember) -> Check:
 
 
 def _suggest_host_names(local: list[Member]) -> str:
-    """A set that was initiated without a host name calls its member `localhost`, which no other host can reach."""
+    """Return how to rename the members that have loopback addresses.
+
+    A set that was initiated without a host name calls its member `localhost`, which no other host can reach.
+    """
     port = split(local[0].address)[1]
     renaming = f'c = rs.conf(); c.members[0].host = "HOST:{port}"; rs.reconfig(c)'
     if len(local) > 1:  # MongoDB accepts the new names only all at once, and that needs force

@@ -140,7 +140,7 @@ def check_election_possible(after: ReplicaSet) -> tuple[Check, ...]:
 
 
 def check_operator_privileges(replica_set: ReplicaSet) -> Check:
-    """This console may change the replica set; without access control it needs no user for that."""
+    """Check that this console may change the replica set. Without access control it needs no user for that."""
     labels = {True: "yes", False: "no", None: "unknown"}
     no_auth = replica_set.has_access_control is False
     return Check(
@@ -177,7 +177,7 @@ def check_voter_count_is_odd(before: int, after: int) -> Check:
 
 
 def describe_quorum(voters: int) -> str:
-    """`majority 3, tolerates 1`."""
+    """Return a text such as `majority 3, tolerates 1`."""
     majority = voters // 2 + 1
     return f"majority {majority}, tolerates {max(0, voters - majority)}"
 
@@ -189,7 +189,7 @@ def list_even_voter_risks(voters: int) -> tuple[Risk, ...]:
 
 
 def check_quorum(replica_set: ReplicaSet) -> Check:
-    """A majority of votes is up, as elections and reconfigurations need it."""
+    """Check that a majority of votes is up, as elections and reconfigurations need it."""
     votes = sum(m.voting and m.up and is_fresh(m.age_s) for m in replica_set.members)
     return Check(
         name="votes up",

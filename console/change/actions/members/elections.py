@@ -144,7 +144,7 @@ def add_hand_back(plan: Plan, snapshot: Snapshot, name: str, priority: float) ->
 
 
 def announce_takeover(snapshot: Snapshot, member: Member, event: str) -> Iterator[str]:
-    """For each plan after which this member can be elected again.
+    """Yield the note that this member becomes Primary after the event, if it has a higher priority than the Primary.
 
     If no Primary is known, any member that this console cannot read may be the Primary.
     """
@@ -187,7 +187,10 @@ def _describe_period(plan: Plan) -> str:
 
 
 def _find_returning_member(replica_set: ReplicaSet, name: str) -> Member | None:
-    """A member that cannot be elected now, for example because it hangs, takes over once it has been restarted."""
+    """Return the named member if it has a higher priority than the Primary.
+
+    A member that cannot be elected now, for example because it hangs, takes over once it has been restarted.
+    """
     primary = replica_set.primary
     return next((m for m in replica_set.members if primary and m.name == name and m.priority > primary.priority), None)
 

@@ -32,7 +32,7 @@ ELECTION_TIMEOUT_S = 60.0
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One forced reconfiguration on the target that keeps every member that answers. It cannot be rolled back."""
+    """Plan one forced reconfiguration on the target that keeps every member that answers. It cannot be rolled back."""
     survivor = members.find_member(snapshot, target)
     before = members.get_member_configs(snapshot)
     lost = [m for m in snapshot.replica_set.members if m.configured and not is_seen_up(m)]

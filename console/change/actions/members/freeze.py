@@ -48,7 +48,7 @@ def _list_unfreeze_targets(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def _plan_end_of_freeze(snapshot: Snapshot, target: str) -> Plan:
-    """One command; its answer is the proof, because a freeze cannot be read back."""
+    """Plan the command that ends a freeze. Its answer is the proof, because a freeze cannot be read back."""
     member = members.find_member(snapshot, target)
     step = Step(
         description=f"let {member.name} seek election again",
@@ -69,7 +69,7 @@ def _plan_end_of_freeze(snapshot: Snapshot, target: str) -> Plan:
 
 
 def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """The checks and the proof of an unfreeze, whose command is the rollback."""
+    """Plan a freeze, with the checks and the proof of an unfreeze, whose command is its rollback."""
     member = members.find_member(snapshot, target)
     seconds = int(parameters["seconds"])
     unfreeze = _plan_end_of_freeze(snapshot, target)

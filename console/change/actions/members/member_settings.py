@@ -58,7 +58,7 @@ def describe_special_settings(config: MemberConfig) -> str:
 
 
 def find_present_settings(snapshot: Snapshot, name: str) -> MemberConfig | None:
-    """None if it is not in the configuration."""
+    """Return the settings of a member, with the priority from before a hold; None if it is not configured."""
     member = snapshot.find_member(name)
     return restore_held_priority(snapshot, to_member_config(member)) if member and member.configured else None
 
@@ -76,7 +76,7 @@ def format_tags(config: MemberConfig) -> str:
 
 
 def parse_tags(text: str) -> tuple[str, ...]:
-    """`site=b,rack=2` as the options of a member. Raises PlanError."""
+    """Return tags such as `site=b,rack=2` as the options of a member. Raises PlanError."""
     tags = {}
     for tag in filter(None, text.split(",")):
         name, separator, value = map(str.strip, tag.partition("="))

@@ -60,7 +60,7 @@ def keep_other_votes(snapshot: Snapshot) -> dict[str, ParameterValue]:
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One reconfiguration, and another if its vote passes on; the rollback restores the previous settings."""
+    """Plan one reconfiguration, and another if the vote passes on. The rollback restores the previous settings."""
     member = members.find_member(snapshot, target)
     heir = _find_heir(snapshot, member, str(parameters[HEIR_PARAMETER.name]))
     replica_set = snapshot.replica_set
@@ -94,7 +94,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _find_heir(snapshot: Snapshot, member: Member, name: str) -> Member | None:
-    """Raises PlanError."""
+    """Return the member that is to get the vote; None if there is to be none. Raises PlanError."""
     if name == NOBODY:
         return None
     if not member.votes:
@@ -103,7 +103,9 @@ def _find_heir(snapshot: Snapshot, member: Member, name: str) -> Member | None:
 
 
 def _make_steps(snapshot: Snapshot, member: Member, heir: Member | None) -> tuple[Step, ...]:
-    """MongoDB changes one vote at a time. The heir gets its vote first, so that the set is never weaker than before.
+    """Return the steps that remove the member, and pass its vote to the heir, if there is one.
+
+    MongoDB changes one vote at a time. The heir gets its vote first, so that the set is never weaker than before.
 
     A member that does not work leaves first: it adds nothing, and majority writes may be waiting for it.
     """
@@ -187,7 +189,7 @@ def check_remaining(after: Snapshot, member: Member, primary: Member | None) -> 
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """Those of a new plan for what is left: the removal, the vote, or both."""
+    """Return the checks of a new plan for what is left: the removal, the vote, or both."""
     member = snapshot.find_member(plan.target)
     heir = snapshot.find_member(str(plan.parameters.get(HEIR_PARAMETER.name, NOBODY)))
     if heir and not (member and member.configured):

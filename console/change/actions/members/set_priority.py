@@ -49,7 +49,7 @@ PARAMETERS = (
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """One reconfiguration, and a step-down if another member than the Primary then has the highest priority."""
+    """Plan the reconfiguration, and a step-down if another member than the Primary then has the highest priority."""
     member = members.find_member(snapshot, target)
     priority = float(parameters["priority"])
     removes_vote = parameters.get("vote") == REMOVE
@@ -91,7 +91,7 @@ def _plan_priority(snapshot: Snapshot, member: Member, priority: float) -> Plan:
 
 
 def _plan_new_vote(snapshot: Snapshot, member: Member, priority: float) -> Plan:
-    """MongoDB lets only a voter have a priority above 0."""
+    """Plan to give the member a vote with its priority, because MongoDB lets only a voter have a priority above 0."""
     replica_set = snapshot.replica_set
     before = members.get_member_configs(snapshot)
     after = members.replace_member_config(before, member.address, votes=1, priority=priority)
@@ -109,7 +109,7 @@ def _plan_new_vote(snapshot: Snapshot, member: Member, priority: float) -> Plan:
 
 
 def _plan_vote_removal(snapshot: Snapshot, member: Member) -> Plan:
-    """Raises PlanError for an arbiter."""
+    """Plan to take the vote and the priority from a member. Raises PlanError for an arbiter."""
     if member.arbiter:
         raise PlanError(f"{member.name} is an arbiter, which always has a vote. Run `remove-member {member.name}`")
     replica_set = snapshot.replica_set
@@ -143,7 +143,7 @@ def _plan_handover(snapshot: Snapshot) -> Plan | None:
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:
-    """Its priority, and that of the Primary."""
+    """Return the member's priority, with that of the Primary in the hint."""
     member = members.find_member(snapshot, target)
     primary = snapshot.replica_set.primary
     if primary is None or primary is member:
@@ -176,7 +176,7 @@ def _check_priority(snapshot: Snapshot, member: Member, priority: float) -> tupl
 
 
 def _describe_later_takeover(snapshot: Snapshot, primary: Member, member: Member, priority: float) -> tuple[str, ...]:
-    """By a member that cannot be elected now, for example because it is starting."""
+    """Return a note if the highest priority is that of a member that cannot be elected now, such as one that starts."""
     priorities = {m.name: m.priority for m in snapshot.replica_set.members if m.configured} | {member.name: priority}
     best = max(priorities, key=lambda name: (priorities[name], name == primary.name))
     if best == primary.name:
@@ -186,7 +186,7 @@ def _describe_later_takeover(snapshot: Snapshot, primary: Member, member: Member
 
 
 def _describe_takeover(snapshot: Snapshot, member: Member, priority: float) -> tuple[str, ...]:
-    """Whether an election follows, and which member will win it."""
+    """Return a note that names the next Primary, if the new priority leads to an election."""
     primary = snapshot.replica_set.primary
     if primary is None:
         return ()

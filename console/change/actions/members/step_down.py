@@ -71,7 +71,10 @@ PARAMETERS = (
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """The proof is one new writable Primary in a higher term, confirmed by every reachable member."""
+    """Plan the step-down.
+
+    Its proof is one new writable Primary in a higher term, which all reachable members confirm.
+    """
     if 0 < float(parameters["period"]) < MIN_PERIOD_S:
         raise PlanError(f"expected 0, or at least {MIN_PERIOD_S} s, got {parameters['period']}", parameter="period")
     replica_set = snapshot.replica_set
@@ -114,7 +117,10 @@ def _make_steps(
     successors: list[str],
     parameters: Mapping[str, ParameterValue],
 ) -> Iterator[Step]:
-    """The period is ended only if the old Primary does not outrank its successor, or it would return at once."""
+    """Yield the step-down, and the step that lets the old Primary seek election again.
+
+    The latter is left out if a period is given, or if the old Primary outranks its successor and would return at once.
+    """
     period_s = int(parameters["period"])
     successor = next((member for member in replica_set.members if member.name in successors[:1]), None)
     yield handover.make_step_down_step(
@@ -130,7 +136,7 @@ def _make_steps(
 
 
 def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
-    """The Primary steps down only if a majority gets its newest write within the catch-up time."""
+    """Check that a majority has the newest writes: the Primary steps down only if it does within the catch-up time."""
     current = list_up_to_date_members(replica_set)
     needed = measure_quorum(replica_set).write_majority
     return Check(
@@ -144,7 +150,10 @@ def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
 
 
 def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]:
-    """The Primary does not know of broken links between secondaries, and could hand over to one of them."""
+    """Return a failed check if a possible successor is cut off from other members.
+
+    The Primary does not know of broken links between secondaries, and could hand over to one of them.
+    """
     primary = replica_set.primary
     broken = find_broken_links(replica_set)
     rivals = [m for m in replica_set.members if primary and m is not primary and (primary.name, m.name) not in broken]
@@ -171,7 +180,7 @@ def _check_eligible(replica_set: ReplicaSet, candidates: list[Successor], ready_
 
 
 def _is_meant_to_take_over(snapshot: Snapshot, name: str) -> bool:
-    """False if its configuration rules that out, as for an arbiter: a warning about it would be in every plan."""
+    """Whether the member's configuration lets it become Primary. A warning about any other would be in every plan."""
     member = members.find_member(snapshot, name)
     return member.priority > 0 and member.votes > 0 and not (member.arbiter or member.hidden or member.delay_s)
 
@@ -207,7 +216,7 @@ def make_state_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ..
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """Those of a new plan until the successor is Primary; then only those for restoring its priority."""
+    """Return the checks of a new plan until the successor is Primary; then only those for restoring its priority."""
     primary = snapshot.replica_set.primary
     chosen = str(plan.parameters.get("to", ""))
     if primary and chosen in (primary.name, primary.address):
@@ -218,7 +227,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 
 def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
-    """The Primary, and which members can take over."""
+    """Return the current value for `--to`: the Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
     eligible = [candidate.member for candidate in list_successors(snapshot) if candidate.is_eligible]
     hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"

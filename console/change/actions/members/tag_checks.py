@@ -9,7 +9,7 @@ from console.cluster.views import MemberConfig
 
 
 def check_tags(replica_set: ReplicaSet, name: str, wanted: MemberConfig) -> Iterator[Check]:
-    """Warns of a missing tag that a write concern uses, or that all visible members have. Others mark exceptions."""
+    """Warn of a missing tag that a write concern uses, or that all visible members have. Other tags mark exceptions."""
     visible = [member for member in _list_data_members(replica_set) if not member.hidden]
     shared = set.intersection(*(set(dict(member.tags)) for member in visible)) if visible else set()
     used = {tag for _, tag in _list_concern_tags(replica_set)}
@@ -33,7 +33,7 @@ def check_tags(replica_set: ReplicaSet, name: str, wanted: MemberConfig) -> Iter
 
 
 def list_client_notes(replica_set: ReplicaSet, wanted: MemberConfig) -> Iterator[str]:
-    """What an operator of a set with tags may not expect."""
+    """Yield a note for each new value of a tag that a write concern counts, which an operator may not expect."""
     members = _list_data_members(replica_set)
     known = {tag for member in members for tag in member.tags}
     for tag, value in wanted.tags:
@@ -48,7 +48,7 @@ def _list_data_members(replica_set: ReplicaSet) -> list[Member]:
 
 
 def _list_concern_tags(replica_set: ReplicaSet) -> list[tuple[str, str]]:
-    """(write concern, tag) for the default write concern, and for those that clients can name."""
+    """Return (write concern, tag) for the default write concern, and for those that clients can name."""
     default = replica_set.write_concern
     of_default = [(str(default.w), tag) for tag, _ in default.mode] if default else []
     return [*of_default, *(replica_set.facts.write_concern_tags or ())]

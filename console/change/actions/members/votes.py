@@ -24,7 +24,10 @@ def list_possible_voters(snapshot: Snapshot) -> list[str]:
 
 
 def check_can_vote(snapshot: Snapshot, member: Member) -> Check:
-    """A voter that is down or behind raises the majority, but does not count for it."""
+    """Check that the member can get a vote.
+
+    One that is down or behind raises the majority, but does not count for it.
+    """
     kinds = {"has a vote already": member.votes, "hidden": member.hidden, "delayed": member.delay_s}
     special = ", ".join(kind for kind, applies in kinds.items() if applies)
     is_ready = member.name in list_possible_voters(snapshot)

@@ -27,7 +27,7 @@ from console.cluster.snapshot import Admin, AppServer, Health, Node, ServiceStat
 def check_stop(
     snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
 ) -> tuple[Check, ...]:
-    """The service can be stopped and started, and the cluster can do without its nodes meanwhile."""
+    """Check that the service can be stopped and started, and that the cluster can do without its nodes meanwhile."""
     checks = [check_service(roles.node, (ServiceState.RUNNING,)), *check_service_permission(roles.node)]
     checks += _check_forced_stop(roles.node)
     for state, each in predict_withdrawals(snapshot, roles):
@@ -76,7 +76,10 @@ def check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 
 def _check_roles(snapshot: Snapshot, roles: NodeComponents) -> Iterator[Check]:
-    """Its role is known, or it would be stopped without a step-down or a drain; its pools can do without it."""
+    """Check that the node's role is known, and that its pools can do without it.
+
+    With an unknown role, it would be stopped without a step-down or a drain.
+    """
     name = roles.node.name
     if "member" in roles.node.roles and roles.member is None and not snapshot.replica_set.is_known:
         value = "unknown, its configuration has not been read"
@@ -89,7 +92,10 @@ def _check_roles(snapshot: Snapshot, roles: NodeComponents) -> Iterator[Check]:
 
 
 def _check_other_servers(snapshot: Snapshot, server: AppServer) -> Check:
-    """A last server that is faulty must be repairable. If it may still answer some clients, that plan is unsafe."""
+    """Check that other servers can serve without this one.
+
+    A last server that is faulty must be repairable. If it may still answer some clients, that plan is unsafe.
+    """
     check = check_capacity(snapshot, server, Admin.MAINT)
     if check.ok:
         return check
@@ -101,7 +107,10 @@ def _check_other_servers(snapshot: Snapshot, server: AppServer) -> Check:
 
 
 def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """A server in no known backend may still get traffic from a load balancer that cannot be read."""
+    """Yield a failed check for the load balancers that cannot be read.
+
+    A server in no known backend may still get traffic from a load balancer that cannot be read.
+    """
     skipped = find_skipped_balancers(snapshot)
     if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
         value = f"unknown, never read from {join_names(never_read)}"
@@ -127,7 +136,7 @@ def _check_primary(snapshot: Snapshot, roles: NodeComponents) -> tuple[Check, ..
 
 
 def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.RUNNING, ServiceState.STOPPED)) -> Check:
-    """The service is configured, and in one of these states; one that is between them can be started and stopped."""
+    """Check that the service is configured, and in one of these states. One that is between them passes too."""
     is_between = node.service_state is ServiceState.PARTIAL or node.is_in_restart_loop
     check = Check(
         name=f"service of {node.name}",
@@ -142,7 +151,7 @@ def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.R
 
 
 def _suggest_service_fix(node: Node) -> str:
-    """For a service that is not in the state that a plan needs."""
+    """Return the fix for a service that is not in the state that a plan needs."""
     if not node.has_service:
         return "add it to the cluster file"
     if node.renamed_units:
@@ -157,7 +166,7 @@ def _suggest_service_fix(node: Node) -> str:
 
 
 def check_service_permission(node: Node) -> tuple[Check, ...]:
-    """Fails if the user may not start and stop the service; empty if it may."""
+    """Return a failed check if the user may not start and stop the service; none if it may."""
     if not node.start_stop_denial_reason:
         return ()
     name = f"permission to start and stop the service of {node.name}"

@@ -48,7 +48,7 @@ def _make_warning(name: str, value: str) -> Check:
 
 
 def check_same_files(snapshot: Snapshot, servers: Sequence[AppServer]) -> Check:
-    """Whether these servers can serve together. What none of them lets the console read is only a warning."""
+    """Check that these servers can serve together. What none of them lets the console read is only a warning."""
     names = {server.name for server in servers}
     own = replace(snapshot, installations=tuple(each for each in snapshot.installations if each.node in names))
     check = Check(

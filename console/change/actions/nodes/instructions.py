@@ -15,9 +15,9 @@ from console.cluster.snapshot.preparation import FileCopy, Instruction
 QUOTED_COMMAND_PATTERN = re.compile(r"\brun `([^`]+)`")
 SENT_ARCHIVE = ".wk-out.tar"
 RECEIVED_ARCHIVE = ".wk-in.tar"
-"""The names differ, because both hosts may share the home directory."""
+"""The archive on the target. Its name differs from SENT_ARCHIVE, because both hosts may share the home directory."""
 MAX_LINE_LENGTH = 56
-"""With the indent and the name of a host, such a line still fits into 80 columns."""
+"""The longest line of a command. With the indent and the name of a host, it still fits into 80 columns."""
 SKIP_OPEN_FOLDERS_LINES = (
     'for d; do shift; tar -tvPf /dev/stdin --no-recursion "$d" |',
     '  grep -q "^d........[xt]" && [ -d "$d" ] || set -- "$@" "$d"; done',
@@ -32,7 +32,7 @@ def complete_instructions(
     instructions: Iterable[Instruction],
     shell_names: Mapping[str, str],
 ) -> tuple[Instruction, ...]:
-    """First the copies. Lines without a text of their own continue those for the same host."""
+    """Return the blocks of lines, first those for the copies. Lines without a text continue those for the same host."""
     blocks = []
     for source in dict.fromkeys(copy.source for copy in copies):
         paths = [copy.path for copy in copies if copy.source == source]
@@ -54,7 +54,9 @@ def describe_boot_fix(node: Node) -> Iterator[Instruction]:
 
 
 def format_copy(source_shell: str, target_shell: str, paths: Sequence[str]) -> tuple[str, ...]:
-    """One command, so that no pasted line is taken for a password. tar keeps owner and mode.
+    """Return the lines of a command that copies these files from one host to another, with owner and mode.
+
+    It is one command, so that no pasted line is taken for a password.
 
     A key may be protected only by its folder. So a folder above a file also gets its owner and mode, if it is new, or
     closed to other users on the source. Only the named paths are unpacked, whatever the source has sent.
@@ -91,7 +93,7 @@ def format_copy(source_shell: str, target_shell: str, paths: Sequence[str]) -> t
 
 
 def _format_arguments(start: str, words: Sequence[str]) -> list[str]:
-    """Short lines, because one that the screen has wrapped cannot be copied from there."""
+    """Return lines that set the words as shell arguments. They are short: a wrapped line cannot be copied."""
     lines = [start]
     for word in map(_quote, words):
         if lines != [start] and len(f"{lines[-1]} {word}") > MAX_LINE_LENGTH:
@@ -101,7 +103,7 @@ def _format_arguments(start: str, words: Sequence[str]) -> list[str]:
 
 
 def _quote(word: str) -> str:
-    """A final `*` gets a backslash, which is easier to read than nested quotes."""
+    """Quote a word for the shell. A final `*` gets a backslash, which is easier to read than nested quotes."""
     return shlex.quote(word[:-1]) + r"\*" if word.endswith("*") else shlex.quote(word)
 
 

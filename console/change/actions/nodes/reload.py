@@ -36,12 +36,12 @@ from console.cluster.snapshot.questions import ReloadQuestion
 
 RELOAD_TIMEOUT_S = 45.0
 MAX_TRIAL_AGE_S = 3600
-"""An older reload of a standby was probably for another change."""
+"""The age up to which a standby's reload counts as a trial. An older one was probably for another change."""
 MAX_JOINT_RELOAD_S = 10
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Reload it, and restore the states of its servers."""
+    """Plan to reload the load balancer, and to restore the states of its servers."""
     find_balancer(snapshot, target)
     if target not in _list_targets(snapshot):
         raise PlanError(f"{target} needs a [[nodes]] table with the role balancer only, and with its `service`")
@@ -69,7 +69,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _advise_standby_first(snapshot: Snapshot, name: str) -> Iterator[str]:
-    """Some faults show only after a reload. On a standby, they reach no client as long as the holder is up."""
+    """Yield a warning if the load balancer may have clients, and no standby has just tried the change.
+
+    Some faults show only after a reload. On a standby, they reach no client as long as the holder is up.
+    """
     held = (shared for shared in list_virtual_addresses(snapshot, name) if name in shared.holders)
     standbys = {host.node for shared in held for host in shared.list_candidates(name) if not host.held_addresses}
     if standbys and not any(_was_just_tried(snapshot, standby, name) for standby in standbys):
@@ -81,7 +84,7 @@ def _advise_standby_first(snapshot: Snapshot, name: str) -> Iterator[str]:
 
 
 def _was_just_tried(snapshot: Snapshot, standby: str, holder: str) -> bool:
-    """It has loaded its files recently, and not together with the holder, as it does for a change of a pool."""
+    """Whether the standby has reloaded recently, and not together with the holder, as for a change of a pool."""
     standby_s = _get_time_since_reload_s(snapshot, standby)
     holder_s = _get_time_since_reload_s(snapshot, holder)
     if standby_s is None or holder_s is None:
@@ -96,7 +99,10 @@ def _get_time_since_reload_s(snapshot: Snapshot, name: str) -> int | None:
 
 
 def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePools) -> Plan:
-    """A new process gets clients at once, with every server in its configured state."""
+    """Return the plan with what keeps clients from the servers that are out of service, or else with that risk.
+
+    A new process gets clients at once, with every server in its configured state.
+    """
     name = restore.balancer
     edits = _list_line_edits(snapshot, restore)
     if edits == []:
@@ -159,7 +165,10 @@ def _check_reload(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """A reload that is still to come must not end a drain that began after its plan."""
+    """Return the checks of the reload, unless it has happened.
+
+    A reload that is still to come must not end a drain that began after its plan.
+    """
     step = next(step for step in plan.steps if isinstance(step.op, ReloadBalancer))
     view = make_balancer_view(snapshot, plan.target)
     if step.proof != BalancerReloaded(plan.target, get_worker_id(view)):

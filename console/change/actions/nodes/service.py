@@ -72,19 +72,22 @@ class NodeComponents(Immutable, kw_only=True):
 
     node: Node
     app_server: AppServer | None = None
-    """Set if it is in a pool."""
+    """Its server, if it is in a pool."""
     member: Member | None = None
-    """Set if it has a vote or can become Primary."""
+    """Its member, if that has a vote or can become Primary."""
     in_replica_set: bool = False
-    """It is in the configuration of the replica set, also without a vote."""
+    """Whether it is in the configuration of the replica set, also without a vote."""
     failover: FailoverStatus | None = None
-    """Set if it is a load balancer."""
+    """The state of its failover service, if it is a load balancer."""
     peers: tuple[NodeComponents, ...] = ()
     """The other nodes that its service runs, unless they are stopped."""
 
     @property
     def with_peers(self) -> list[NodeComponents]:
-        """In the order in which they leave and return: a load balancer must run while its servers are changed."""
+        """The node and its peers, in the order in which they leave and return.
+
+        A load balancer comes last, because it must run while its servers are changed.
+        """
         return sorted((self, *self.peers), key=lambda each: (each.failover is not None, each.app_server is None))
 
 
@@ -94,7 +97,10 @@ def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def can_redirect_traffic(snapshot: Snapshot, node: Node) -> bool:
-    """False for a load balancer without a virtual address, or whose service may be that of another role."""
+    """Whether clients can be sent around this node.
+
+    They cannot for a load balancer without a virtual address, or whose service may be that of another role.
+    """
     return "balancer" not in node.roles or (
         len(node.roles) == 1 and find_failover_status(snapshot, node.name) is not None
     )
@@ -138,7 +144,7 @@ def make_restart_steps(
     between: tuple[Step, ...] = (),
     after_start: tuple[Step, ...] = (),
 ) -> tuple[Step, ...]:
-    """Take out of service, stop, `between`, start, `after_start`, and put back."""
+    """Return the steps of a restart: take out of service, stop, `between`, start, `after_start`, and put back."""
     proof = make_availability_proof(roles)
     if isinstance(proof, ServerHealthy) and roles.node.service_parts:
         proof = ServerRestarted(roles.node.name)
@@ -154,7 +160,10 @@ def make_restart_steps(
 def _make_return_steps(
     snapshot: Snapshot, roles: NodeComponents, parameters: Mapping[str, ParameterValue]
 ) -> Iterator[Step]:
-    """A peer that was down before is not waited for, because this restart need not repair it."""
+    """Yield the steps that put the nodes of a restarted service back.
+
+    A peer that was down before is not waited for, because this restart need not repair it.
+    """
     for each in roles.with_peers:
         is_peer = each is not roles
         must_work = not (is_peer and is_down(snapshot, each.node.name))
@@ -170,7 +179,7 @@ def _make_return_steps(
 def make_stop_steps(
     snapshot: Snapshot, roles: NodeComponents, withdrawals: Mapping[str, PoolChange]
 ) -> tuple[Step, ...]:
-    """Take it out of service, write the lines that keep it there, and stop it."""
+    """Return the steps that take a node out of service, write the lines that keep it there, and stop it."""
     steps: list[Step] = []
     for each in roles.with_peers:
         handover = plan_step_down(snapshot, each)
@@ -206,7 +215,7 @@ def _list_node_notes(snapshot: Snapshot, roles: NodeComponents) -> tuple[str, ..
 
 
 def list_stop_risks(snapshot: Snapshot, roles: NodeComponents) -> tuple[Risk, ...]:
-    """Those of the move of an address, and the one that names the other nodes of its service."""
+    """Return the risks of moving its virtual addresses, and the one that names the other nodes of its service."""
     hosts = filter(None, (each.failover for each in roles.with_peers))
     risks = tuple(risk for host in hosts for risk in addresses.list_move_risks(snapshot, host))
     others = f"this also stops {join_names(peer.node.name for peer in roles.peers)}"
@@ -269,7 +278,7 @@ def _make_stop_precondition(roles: NodeComponents) -> Proof | None:
 
 
 def _make_rejoin_steps(snapshot: Snapshot, name: str, failover: FailoverStatus) -> tuple[Step, ...]:
-    """A restarted load balancer gets the states of its servers again, and then its addresses."""
+    """Return the steps that give a restarted load balancer the states of its servers, and then its addresses."""
     restore = addresses.plan_pool_restore(snapshot, name)
     if failover.is_running:
         return addresses.make_rejoin_steps(snapshot, failover, restore)

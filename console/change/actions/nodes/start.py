@@ -70,7 +70,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _keep_service_running(step: Step) -> Step:
-    """The start of a shared service is not rolled back, because its other nodes may have clients."""
+    """Remove the rollback from the start of a shared service, because its other nodes may have clients."""
     if not step.op.started_service:
         return step
     note = "the service is not stopped again, because other nodes share it"
@@ -78,7 +78,10 @@ def _keep_service_running(step: Step) -> Step:
 
 
 def _predict_pools(snapshot: Snapshot, plan: Plan, target: str) -> Snapshot:
-    """A load balancer must not keep those servers out that the steps so far make ready."""
+    """Return the snapshot after the plan's changes of server states.
+
+    A load balancer must not keep those servers out that the steps so far make ready.
+    """
     for step in plan.steps:
         if step.op.new_admin_state:
             holds = tuple(hold for hold in snapshot.holds if hold.target != target or not hold.stopped)
@@ -127,7 +130,7 @@ def _add_balancer_steps(
 
 
 def _choose_plan(plan: Plan, with_peer: Plan, name: str) -> Plan:
-    """A peer that cannot return must not keep the target from starting."""
+    """Return the plan with the peer, unless that is refused: a peer must not keep the target from starting."""
     if with_peer.blocking_checks:
         return replace(plan, notes=(*plan.notes, f"{name} stays out of service until `start {name}`."))
     return with_peer
@@ -205,14 +208,17 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
 
 
 def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
-    """A service that was last seen running may have stopped since: services are read rarely."""
+    """Whether the node's service or failover service is stopped, or the node is down.
+
+    A service that was last seen running may have stopped since: services are read rarely.
+    """
     failover = find_failover_status(snapshot, roles.node.name)
     is_stopped = roles.node.service_state is ServiceState.STOPPED
     return is_stopped or is_down(snapshot, roles.node.name) or bool(failover and failover.is_stopped_and_disabled)
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """Only the state of the service must be known."""
+    """Check only that the state of the service is known."""
     return (check_service(find_node_to_start(snapshot, plan.target).node),)
 
 

@@ -15,7 +15,10 @@ from console.cluster.site_model.failed_nodes import is_member_lost
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Hold, Member, Node, ServiceState, Snapshot
 
 MIN_BYTES_FOR_START = 2**20
-"""With this much and two inodes, MongoDB 8.0 has started after a crash; with no space or no inode, it has exited."""
+"""The free space that a start needs.
+
+With this much and two inodes, MongoDB 8.0 has started after a crash; with no space or no inode, it has exited.
+"""
 
 
 class NodeToStart(Immutable, kw_only=True):
@@ -36,7 +39,9 @@ class NodeToStart(Immutable, kw_only=True):
 
     @property
     def connection_failure(self) -> ReasonCode | None:
-        """Set if nothing is left to start, but it does not answer. The program hangs, or is still starting.
+        """How connections fail, if nothing is left to start but the node does not answer; otherwise None.
+
+        The program then hangs, or is still starting.
 
         The peer of a member counts only with a current heartbeat, because it reports a hang only after many seconds.
         """
@@ -79,7 +84,7 @@ def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
 
 
 def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
-    """The service can be started, and nothing else runs in its place."""
+    """Check that the service can be started, and that nothing else runs in its place."""
     node = roles.node
     if node.has_shell:
         up = node.health is Health.UP
@@ -108,7 +113,9 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
 
 
 def _check_hang(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
-    """A closed port may still open, so the plan waits for that. A start cannot end a hang.
+    """Yield a failed check if the service runs but is silent, because a start cannot end a hang.
+
+    A closed port may still open, so the plan waits for that instead.
 
     `restart` is refused for a silent member that may belong to a majority out of sight. A person must look then.
     """
@@ -122,7 +129,7 @@ def _check_hang(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
 
 
 def _check_data_disk(node: Node) -> Iterator[Check]:
-    """A little room is only a warning: this start may be the one that restores the majority."""
+    """Check that the data disk is not full. With a little room it only warns: this start may restore the majority."""
     if disk := node.data_disk:
         has_no_room = disk.free_bytes < MIN_BYTES_FOR_START or (disk.lacks_inodes and not disk.free_inodes)
         yield Check(
@@ -136,7 +143,7 @@ def _check_data_disk(node: Node) -> Iterator[Check]:
 
 
 def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
-    """While the service is stopped, nothing may answer in its place: it could not use the same port and files."""
+    """Check that nothing answers in place of the stopped service, which could not use the same port and files."""
     name = roles.node.name
     spare = next((spare for spare in snapshot.spare_members if spare.name == name), None)
     for role in (roles.member, roles.app_server, roles.balancer, spare):

@@ -21,7 +21,7 @@ from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.services import is_service_stopped, list_service_nodes
 
 STOP_ABSENCE_S = 3600.0
-"""A stop has no end, so the oplog must last for the work that usually follows it, such as a patch."""
+"""The absence that a stop assumes. It has no end, so the oplog must last for the usual work, such as a patch."""
 STOP_PARAMETERS = tuple(
     replace(parameter, default=STOP_ABSENCE_S) if parameter is service.ABSENCE_PARAMETER else parameter
     for parameter in service.PARAMETERS
@@ -69,7 +69,7 @@ def plan_restart(snapshot: Snapshot, target: str, parameters: Mapping[str, Param
 
 
 def _describe_other_roles(snapshot: Snapshot, target: str) -> tuple[str, ...]:
-    """A stop often precedes a reboot, which would also hit the other nodes of a shared machine."""
+    """Return a note on the nodes that keep running on the same machine, because a reboot often follows a stop."""
     machine = find_shared_machine(snapshot.nodes, target)
     stopped = list_service_nodes(snapshot.nodes, target)
     others = (node.name for node in machine.nodes if node.name not in stopped) if machine else ()

@@ -104,7 +104,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _check_existing_entries(server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
-    """This run would leave the server out of service where it is already listed."""
+    """Yield a failed check if the server is out of service where it is listed already: this run would leave it so."""
     closed = {entry.balancer for entry in server.known_pool_entries if entry.admin is not Admin.READY}
     if entries and closed:
         name = f"load balancers on which {server.name} is out of service"
@@ -142,7 +142,10 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 
 def _check_lost_entries(snapshot: Snapshot, name: str, joined: set[tuple[str, str]]) -> Iterator[Check]:
-    """The run would begin again, and its rollback would delete the entries that serve clients by now."""
+    """Yield a failed check if a load balancer has lost the server, while it is ready on another.
+
+    The run would begin again, and its rollback would delete the entries that serve clients by now.
+    """
     server = snapshot.find_app_server(name)
     states = {(entry.balancer, entry.backend): entry.admin for entry in (server.entries if server else ())}
     lacking = {balancer for balancer, _ in joined - states.keys()} - set(find_skipped_balancers(snapshot))
@@ -200,7 +203,7 @@ def _make_entries(
 
 
 def _resolve_address(snapshot: Snapshot, server: AppServer, balancer: str, backend: str) -> str:
-    """Its host and port; without a port, the port of the other servers in that backend."""
+    """Return the server's host and port; without a port, with that of the other servers in that backend."""
     host, port = split(server.address)
     host = _get_ip_by_balancer(snapshot, server.name).get(balancer) or host
     for peer in list_backend_peers(snapshot, balancer, backend):

@@ -57,7 +57,7 @@ def draft_addition(snapshot: Snapshot, server: AppServer, wanted: Added, paramet
 
 
 def find_host_name(snapshot: Snapshot, name: str) -> str:
-    """Empty if the cluster file has an IP address for it."""
+    """Return the host name of a node; empty if the cluster file has an IP address for it."""
     node = snapshot.find_node(name)
     host = split(node.address)[0] if node else ""
     return "" if is_ip(host) else host
@@ -105,7 +105,10 @@ def _plan_reloads(
 
 
 def _format_new_line(snapshot: Snapshot, backend: Backend, entry: ServerSpec) -> str:
-    """With its host name if the other servers have one there, so that a reload follows a change of its address."""
+    """Return the configuration line of a new server.
+
+    It has the host name if the other servers have one there, so that a reload follows a change of its address.
+    """
     location = entry.location
     host = find_host_name(snapshot, location.server)
     has_names = any(peer.host_name for peer in list_backend_peers(snapshot, location.balancer, location.backend))
@@ -133,7 +136,7 @@ def _list_backend_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> 
 
 
 def _list_temporary_entries(snapshot: Snapshot, server: AppServer) -> Iterator[ServerSpec]:
-    """The entries that it already has, but that a reload would delete or disable. Their options mark only a backup."""
+    """Yield the server's entries that a reload would delete or disable. Their options mark only a backup."""
     for entry in server.known_pool_entries:
         backend = snapshot.find_backend(entry.balancer, entry.backend)
         if backend is None or entry.is_slot:
@@ -150,7 +153,7 @@ def _list_temporary_entries(snapshot: Snapshot, server: AppServer) -> Iterator[S
 
 
 def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iterator[Check]:
-    """The next reload would take the server out again."""
+    """Yield a failed check if its lines were disabled by hand: the next reload would take the server out again."""
     if by_hand := persist.list_disabled_by_hand(snapshot, locations):
         balancers = join_names(location.balancer for location in by_hand)
         fix = "remove `disabled` from its lines there"
@@ -159,7 +162,7 @@ def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iter
 
 
 def _check_present_lines(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
-    """A line that is there already stays as it is, so the next reload would give the server its address and role."""
+    """Yield a failed check for an existing line with another address or role, which the next reload would apply."""
     for entry in entries:
         location = entry.location
         backend = snapshot.find_backend(location.balancer, location.backend)
@@ -175,7 +178,7 @@ def _check_present_lines(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) ->
 
 
 def _is_other_address(written: str, wanted: str) -> bool:
-    """Only the load balancer knows what a host name stands for."""
+    """Whether the IP addresses or ports differ. Host names are not compared: only the load balancer resolves them."""
     (written_host, written_port), (host, port) = split(written), split(wanted)
     is_other_host = is_ip(written_host) and is_ip(host) and normalize_host(written_host) != normalize_host(host)
     return is_other_host or written_port not in (None, port)

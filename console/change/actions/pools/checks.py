@@ -47,7 +47,7 @@ IMPAIRMENT_WORDS = {Fault.ERRORS: "fails requests", Fault.STALLED: "keeps reques
 
 
 def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
-    """The server is in a backend, and every load balancer is up and accepts changes."""
+    """Check that the server is in a backend, and that every load balancer is up and accepts changes."""
     if server.is_always_ready:
         return ()
     if server.has_flag:
@@ -68,7 +68,7 @@ def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
 
 
 def _check_flag(snapshot: Snapshot, server: AppServer) -> Check:
-    """It was read just now, and can be changed. The flags of the other servers do not matter here."""
+    """Check that the server's flag was just read, and can be changed. The other servers' flags do not matter here."""
     entry = server.entries[0]
     balancer = snapshot.find_balancer(entry.balancer)
     is_read = entry.known and balancer is not None and is_seen_up(balancer)
@@ -85,7 +85,7 @@ def _check_flag(snapshot: Snapshot, server: AppServer) -> Check:
 
 
 def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
-    """Every load balancer is up, was seen recently, and accepts changes; one that the plan skips is a warning."""
+    """Check that every load balancer is up, was seen recently, and accepts changes. A skipped one only warns."""
     down = find_down_balancers(snapshot)
     unreachable = find_unreachable_balancers(snapshot)
     for balancer in snapshot.balancers:
@@ -100,7 +100,10 @@ def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
 
 
 def _check_writable(balancer: Balancer) -> Check:
-    """Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix."""
+    """Check that the load balancer accepts changes.
+
+    Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix.
+    """
     reason = balancer.read_only_reason or "the socket is read-only"
     cause = classify(reason)
     problem = reason
@@ -118,7 +121,7 @@ def _check_writable(balancer: Balancer) -> Check:
 
 
 def check_health(snapshot: Snapshot, server: AppServer | Balancer) -> Check:
-    """This console saw it up recently. A server that is made ready gets traffic before its load balancer checks it."""
+    """Check that this console saw it up recently: a server that is made ready gets traffic before its first check."""
     return Check(
         name=f"health of {server.name}",
         ok=is_seen_up(server),
@@ -129,7 +132,7 @@ def check_health(snapshot: Snapshot, server: AppServer | Balancer) -> Check:
 
 
 def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.DRAIN) -> Check:
-    """Every backend that would lose this server has another regular server in service, seen recently.
+    """Check that every backend that would lose this server has another regular server in service, seen recently.
 
     Backups that work make this a warning. They may show only a maintenance page, so the plan is then unsafe.
     """
@@ -178,14 +181,14 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
 
 
 def _list_side_backends(server: AppServer, pools: dict[BackendKey, list[ServerEntry]]) -> set[BackendKey]:
-    """The backends that have no other server, if it also has a backend with peers. It could never be patched."""
+    """Return the backends with only this server, if it has a backend with peers too. They must not block its patch."""
     alone = {key for key, pool in pools.items() if all(other is server for other, _ in pool)}
     with_peers = {balancer for balancer, _ in pools.keys() - alone}
     return {key for key in alone if key[0] in with_peers}
 
 
 def _can_backups_take_over(snapshot: Snapshot, key: BackendKey, others: list[ServerEntry]) -> bool:
-    """The load balancer would use its backups, and each of those has just passed its own health check."""
+    """Whether the load balancer would use its backups, and each of those has just passed its own health check."""
     if any(entry.serving and not entry.backup for _, entry in others):
         return False
     backups = list_standby_backups(snapshot, key, others)

@@ -53,7 +53,7 @@ STICKY_PARAMETER = Parameter(
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """The server has no clients afterwards, also after a reload."""
+    """Plan the drain, after which the server has no clients, also after a reload."""
     server = pool.find_server(snapshot, target)
     needs_maint = any(_needs_maint(snapshot, entry, parameters) for entry in server.entries)
     admin = Admin.MAINT if needs_maint else Admin.DRAIN
@@ -74,7 +74,7 @@ def _needs_maint(snapshot: Snapshot, entry: PoolMember, parameters: Mapping[str,
 def make_withdrawal_plan(
     snapshot: Snapshot, server: AppServer, admin: Admin, parameters: Mapping[str, ParameterValue], title: str
 ) -> Plan:
-    """The server gets this state on all load balancers or on none, and a hold."""
+    """Plan to give the server this state on all load balancers or on none, and to record a hold."""
     change = draft_pool_change(snapshot, server, Withdrawn(admin), parameters)
     return Plan(
         title=title,
@@ -88,7 +88,7 @@ def make_withdrawal_plan(
 
 
 def parse_until_s(parameters: Mapping[str, ParameterValue]) -> float | None:
-    """`--until 2h30m` in seconds; None for `open`. Raises PlanError."""
+    """Return `--until`, such as `2h30m`, in seconds; None for `open`. Raises PlanError."""
     text = str(parameters["until"])
     if text.strip().lower() == NO_END_TIME:
         return None

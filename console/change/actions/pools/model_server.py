@@ -13,7 +13,7 @@ from console.cluster.snapshot import AppServer, Backend, PoolMember, Snapshot
 
 
 def find_model(snapshot: Snapshot, name: str) -> AppServer:
-    """Raises PlanError."""
+    """Return the server that `--like` names. Raises PlanError unless it is in a backend."""
     servers = {server.name: server for server in snapshot.app_servers if server.entries}
     if name not in servers:
         raise PlanError(f"expected a server in a backend ({join_names(servers, 'or')}), got '{name}'", parameter="like")
@@ -21,7 +21,10 @@ def find_model(snapshot: Snapshot, name: str) -> AppServer:
 
 
 def copy_settings(snapshot: Snapshot, model: AppServer, server: AppServer, entry: ServerSpec) -> ServerSpec:
-    """A port of the new server replaces only the model's main port, and not one such as that for administration."""
+    """Return the entry with the port, weight and backup role of the model.
+
+    A port of the new server replaces only the model's main port, and not one such as that for administration.
+    """
     original = _list_originals(model, entry.location)[0]
     port = split(original.address)[1]
     main_port = split(model.address)[1] or split(model.entries[0].address)[1]
@@ -65,7 +68,7 @@ def check_equal_settings(snapshot: Snapshot, model: AppServer, entries: Sequence
 
 
 def list_lost_backup_risks(snapshot: Snapshot, model: AppServer, entries: Sequence[ServerSpec]) -> Iterator[Risk]:
-    """A server that was meant to wait as a backup would get clients."""
+    """Yield a risk if the model is a backup and the new server cannot be one, so that it would get clients."""
     backups = (entry for entry in entries if _list_originals(model, entry.location)[0].backup)
     if backends := {entry.location.backend for entry in backups if not _find_backend(snapshot, entry).backup_option}:
         yield Risk(RiskKind.WEAKNESS, f"unlike {model.name}, it is no backup in {join_names(backends)}")

@@ -44,7 +44,10 @@ def list_peer_backends(snapshot: Snapshot, server: AppServer) -> set[str]:
 
 
 def _list_groups(snapshot: Snapshot) -> list[PeerGroup]:
-    """A backup server may stand in for several services, so it counts only in a backend without other servers."""
+    """Return the groups of backends that share their servers (rule 1).
+
+    A backup server may stand in for several services, so it counts only in a backend without other servers.
+    """
     nodes = {node.name for node in snapshot.nodes}
     regular: dict[str, set[str]] = {}
     backups: dict[str, set[str]] = {}

@@ -55,7 +55,10 @@ class Obstacle(Immutable):
 
     @classmethod
     def from_reason(cls, balancer: str, reason: str) -> Obstacle:
-        """Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix."""
+        """Return the obstacle for this reason, with its fix.
+
+        Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix.
+        """
         cause = classify(reason)
         has_own_fix = cause.code is ReasonCode.CONFIGURATION and cause.fix
         return cls(balancer, reason, cause.fix if has_own_fix else ACCESS_FIX)
@@ -159,7 +162,7 @@ def persist_lines(
 
 
 def list_deleted_entries(snapshot: Snapshot, server: AppServer) -> list[BackendServer]:
-    """Where the server was deleted at run time, but still has its line.
+    """Return the entries in which the server was deleted at run time, but still has its line.
 
     Empty if it is in no backend. That plan is refused, and must not share the last step of a running removal.
     """

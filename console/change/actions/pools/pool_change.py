@@ -33,7 +33,7 @@ class Withdrawn(Immutable):
 
     admin: Admin
     stops: bool = False
-    """Its service is stopped next, so no new request may arrive either."""
+    """Whether its service is stopped next, so that no new request may arrive either."""
 
 
 class Ready(Immutable):
@@ -44,7 +44,7 @@ class Restored(Immutable):
     """After a restart, the server has the states that it has now."""
 
     must_work: bool
-    """If it is ready now, it passes every health check again."""
+    """Whether a server that is ready now must pass every health check again."""
 
 
 class Weighted(Immutable):
@@ -106,7 +106,7 @@ def _draft_maint(snapshot: Snapshot, server: AppServer, parameters: Parameters, 
 
 
 def _draft_return(server: AppServer) -> PoolChange:
-    """No step if it is ready everywhere."""
+    """Return the change that makes the server ready; it has no step if the server is ready everywhere."""
     description = f"make {server.name} ready {pool.describe_means(server)}"
     step = pool.plan_admin_state_change(server.entries, Admin.READY, description)
     if step is None:

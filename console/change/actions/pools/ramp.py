@@ -95,7 +95,7 @@ def make_ramp_up_steps(
 
 
 def set_first_weights(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[ServerSpec, ...]:
-    """The entries as they are added."""
+    """Return the entries with the first weights of the ramp, with which they are added."""
     first = _compute_ramp(snapshot, entries)[0]
     return tuple(replace(entry, weight=weight) for entry, (_, weight) in zip(entries, first, strict=True))
 

@@ -20,7 +20,7 @@ from console.ports.protocols import SetsAdmin
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Ready on all load balancers or on none; the proof is every health check."""
+    """Plan to make the server ready on all load balancers or on none. The proof is every health check."""
     server = pool.find_server(snapshot, target)
     change = draft_pool_change(snapshot, server, Ready(), parameters)
     steps = change.steps
@@ -47,7 +47,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _list_risks(snapshot: Snapshot, server: AppServer) -> Iterator[Risk]:
-    """Where the configuration itself is the state, only a hold shows that a console has written it."""
+    """Yield the risks of a conflicting state file, and of a server that may have been disabled by hand.
+
+    Where the configuration itself is the state, only a hold shows that a console has written it.
+    """
     if conflicts := describe_state_file_conflicts(server):
         yield Risk(RiskKind.CLIENT_HARM, conflicts)
     closed = (entry for entry in server.entries if entry.admin is Admin.MAINT and not entry.is_assumed)
@@ -60,7 +63,7 @@ def _list_risks(snapshot: Snapshot, server: AppServer) -> Iterator[Risk]:
 
 
 def _check_not_disabled(server: AppServer) -> Iterator[Check]:
-    """`ready` cannot end a state that a load balancer has set itself."""
+    """Yield a failed check for a state that a load balancer has set itself, which `ready` cannot end."""
     if disabled := server.entries_disabled_by_balancer:
         yield Check(
             name=f"`ready` can put {server.name} back into service",
@@ -91,7 +94,10 @@ def _list_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
 
 
 def _is_out_of_service(snapshot: Snapshot, target: str) -> bool:
-    """A server that is down must be started first, and an agent would repeat its request."""
+    """Whether `ready` would put this server back into service.
+
+    A server that is down must be started first, and an agent would repeat its request.
+    """
     server = pool.find_server(snapshot, target)
     can_serve = server.health is not Health.DOWN and not server.entries_disabled_by_balancer
     return can_serve and bool(server.admin_states - {Admin.READY}) and not server.is_held_by_agent

@@ -27,13 +27,16 @@ from console.cluster.fault_tolerance.impact import Risk
 from console.cluster.snapshot import Admin, Snapshot
 
 RELOAD_TIMEOUT_S = 45.0
-"""For each load balancer: to write its lines, test them, and load them."""
+"""The time limit for each load balancer to write its lines, test them, and load them."""
 
 
 def choose_reloaded_balancers(
     snapshot: Snapshot, needs_reload: Mapping[BackendServer, bool], parameters: Parameters
 ) -> set[str]:
-    """`needs_reload` has each entry that changes, and whether the running process cannot make that change."""
+    """Return the load balancers that make this change by a reload.
+
+    `needs_reload` has each entry that changes, and whether the running process cannot make that change.
+    """
     if not must_last(snapshot, parameters):
         return set()
     needing = {location.balancer for location, is_needed in needs_reload.items() if is_needed}
@@ -52,7 +55,7 @@ def invert(reloads: Sequence[EditAndReload]) -> tuple[EditAndReload, ...]:
 
 
 def check_reloads(snapshot: Snapshot, reloads: Sequence[EditAndReload]) -> Iterator[Check]:
-    """The tests of `reload`, and that it puts no other server back into service."""
+    """Yield the checks of `reload`, and one that the reload puts no other server back into service."""
     for reload in reloads:
         view = make_balancer_view(snapshot, reload.balancer)
         yield check_configuration(snapshot, reload.balancer)
@@ -75,12 +78,15 @@ def list_risks(snapshot: Snapshot, reloads: Sequence[EditAndReload]) -> Iterator
 
 
 def describe_reloads(reloads: Sequence[EditAndReload]) -> str:
-    """Completes the description of a step."""
+    """Return the end of a step's description, which names the reloads; empty without any."""
     return f", with a reload of {join_names(reload.balancer for reload in reloads)}" if reloads else ""
 
 
 def _can_edit(snapshot: Snapshot, location: BackendServer) -> bool:
-    """Also while its files are still being read: the plan waits for them, and is then made again."""
+    """Whether the server's line can be written.
+
+    That also holds while the files are still being read: the plan waits for them, and is then made again.
+    """
     backend = snapshot.find_backend(location.balancer, location.backend)
     if backend is None or not backend.closed_line:
         return False

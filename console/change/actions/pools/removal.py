@@ -53,7 +53,10 @@ def draft_removal(snapshot: Snapshot, server: AppServer, parameters: Parameters)
 def _plan_reloads(
     snapshot: Snapshot, server: AppServer, parameters: Mapping[str, ParameterValue]
 ) -> tuple[EditAndReload, ...]:
-    """A server without a line needs no edit: the reload drops it."""
+    """Return the edits that delete the server's lines, for the load balancers that need a reload for it.
+
+    A server without a line needs no edit: the reload drops it.
+    """
     needs_reload = {}
     lines = {}
     for entry in server.entries:

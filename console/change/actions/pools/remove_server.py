@@ -34,7 +34,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """After the deletion, only the lines in the configuration are left to remove."""
+    """Return the checks of a new plan; none after the deletion, when only lines in the configuration are left."""
     server = snapshot.find_app_server(plan.target)
     if not (server and server.entries):
         return ()
@@ -42,7 +42,10 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 
 def _check_partly_deleted(server: AppServer, plan: Plan) -> Iterator[Check]:
-    """The steps that take it out of service cannot be repeated where it is already deleted."""
+    """Yield a failed check if the server is partly deleted, and not in maintenance elsewhere.
+
+    The steps that take it out of service cannot be repeated where it is already deleted.
+    """
     planned = {entry for step in plan.steps if isinstance(step.op, DeleteServers) for entry in step.op.backend_servers}
     deleted = planned - set(pool.list_backend_entries(server))
     if deleted and any(entry.admin is not Admin.MAINT for entry in server.entries):
@@ -56,7 +59,10 @@ def _check_partly_deleted(server: AppServer, plan: Plan) -> Iterator[Check]:
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
-    """`add-server` adds a server to the backends of its peers, and never as a backup."""
+    """Return `add-server`, if that restores exactly the former entries.
+
+    `add-server` adds a server to the backends of its peers, and never as a backup.
+    """
     server = before.find_app_server(plan.target)
     if server is None or any(entry.backup for entry in server.entries):
         return None

@@ -49,7 +49,10 @@ def make_state_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
 
 
 def _describe_entry(entry: PoolMember) -> str:
-    """A load balancer treats a server as up until its first health check, so a reload does not outdate a plan."""
+    """Return the state and the check of an entry, for a fingerprint.
+
+    A load balancer treats a server as up until its first health check, so a reload does not outdate a plan.
+    """
     is_being_checked = entry.known and entry.checked and entry.admin in (Admin.READY, Admin.DRAIN)
     check = Health.UP if is_being_checked and entry.check is Health.UNKNOWN else entry.check
     return f"{entry.admin}, check {check}"
@@ -173,7 +176,7 @@ def _agent_differs(pool: PoolMember, admin: Admin) -> bool:
 
 
 def describe_means(server: AppServer) -> str:
-    """Completes the description of a step that changes its state."""
+    """Return how the server's state is changed, as the end of a step's description."""
     return "through its flag" if server.has_flag else "on every load balancer"
 
 

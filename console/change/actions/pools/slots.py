@@ -21,7 +21,7 @@ from console.change.values.plan import Step, make_wait_step
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, Snapshot
 
 DNS_TIMEOUT_S = 90.0
-"""For the registration of the server, and for the caches of the name servers."""
+"""The time limit for the registration of the server, and for the caches of the name servers."""
 
 
 def make_slot_step(snapshot: Snapshot, name: str) -> Step | None:

@@ -22,7 +22,7 @@ AUTO_WEIGHT = -1
 
 
 def draft_weight_change(snapshot: Snapshot, server: AppServer, wanted: int, parameters: Parameters) -> PoolChange:
-    """In all backends or in none."""
+    """Return the change that gives the server this weight, in all backends or in none."""
     before = tuple((to_backend_server(entry), entry.weight) for entry in server.entries)
     entries = pool.list_backend_entries(server)
     deleted = persist.list_deleted_entries(snapshot, server)

@@ -24,7 +24,7 @@ class CacheChange(Immutable, kw_only=True):
 
     old_bytes: int | None = None
     new_bytes: int | None = None
-    """None: it stays as it is."""
+    """The new size of the cache; None if it stays as it is."""
     freed_bytes: int = 0
     """The memory that the member needs less with the new cache."""
     checks: tuple[Check, ...] = ()
@@ -75,7 +75,10 @@ def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChan
 def _plan_without_access(
     node: Node, member: Member, wanted: Size, old_bytes: int | None, facts: CacheFacts | None, problem: str
 ) -> CacheChange:
-    """Refuse, unless the present cache fits or mongod adapts it: such a resize needs no further permissions."""
+    """Return the change for a cache that cannot be changed: a refusal, unless it fits or mongod adapts it.
+
+    Such a resize needs no further permissions.
+    """
     old_memory = (node.size and node.size.memory_bytes) or 0
     memory = wanted.memory_bytes or old_memory
     is_left_to_mongod = not wanted.cache_bytes and not node.can_resize_live
@@ -107,7 +110,10 @@ def _is_automatic(cache_bytes: int, memory_bytes: int, facts: CacheFacts | None)
 
 
 def _make_steps(name: str, facts: CacheFacts, size_bytes: int) -> Iterator[Step]:
-    """The running member comes first, so that a rollback ends with it, also after a restart."""
+    """Yield the steps that set the cache of the running member, and write it to the configuration.
+
+    The running member comes first, so that a rollback ends with it, also after a restart.
+    """
     size = format_exact_bytes(size_bytes)
     if size_bytes != facts.size_bytes:
         yield Step(

@@ -17,13 +17,13 @@ from console.cluster.snapshot.node import format_size
 from console.cluster.snapshot.services import list_service_nodes
 
 MAX_SIZE_READING_AGE_S = 90.0
-"""This can be long, because a size does not change by itself."""
+"""The age up to which a size is relied on. It can be long, because a size does not change by itself."""
 MIN_MEMORY_FOR_OTHER_ROLES_BYTES = GIB
-"""For the system and the other roles of a machine, if they use less now or their use is unknown."""
+"""The memory kept for the system and the other roles of a machine, if they use less now or their use is unknown."""
 
 
 def check_resize_allowed(node: Node, wanted: Size, cache: CacheChange | None = None) -> tuple[Check, ...]:
-    """Its size is known and may be changed, and the new one is possible and large enough.
+    """Check that the node's size is known and may be changed, and that the new one is possible and large enough.
 
     `cache` is given for a member whose size plugin does not set its cache.
     """
@@ -45,7 +45,7 @@ def check_resize_allowed(node: Node, wanted: Size, cache: CacheChange | None = N
 
 
 def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> Check:
-    """What is in use fits, apart from the part of the cache that a restart frees."""
+    """Check that the memory in use fits into the new size, apart from the part of the cache that a restart frees."""
     used = node.service_memory_bytes
     value = "unknown" if used is None else format_bytes(used)
     if used and used > memory_bytes and freed_bytes:
@@ -65,7 +65,10 @@ def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> 
 
 
 def check_memory_of_machine(snapshot: Snapshot, node: Node, wanted: Size) -> Iterator[Check]:
-    """The new size leaves the other nodes of its machine what they need. A limit is no reservation, so it warns."""
+    """Check that the new size leaves the other nodes of its machine what they need.
+
+    A limit is no reservation, so this only warns.
+    """
     sharing = list_service_nodes(snapshot.nodes, node.name) if wanted.memory_bytes else [node.name]
     others = _list_other_nodes(snapshot, node, sharing)
     total = node.memory_bytes
@@ -92,7 +95,10 @@ def check_memory_of_machine(snapshot: Snapshot, node: Node, wanted: Size) -> Ite
 
 
 def check_cache_of_peer(snapshot: Snapshot, node: Node, wanted: Size) -> Iterator[Check]:
-    """Less memory for a service that also runs a member must be planned for that member, so that its cache fits."""
+    """Yield a failed check if this would shrink the memory of a member in the same service.
+
+    Less memory for such a service must be planned for that member, so that its cache fits.
+    """
     member = snapshot.find_member_of_service(node.name)
     before_bytes = node.size.memory_bytes if node.size else None
     shrinks = wanted.memory_bytes and before_bytes and wanted.memory_bytes < before_bytes
@@ -120,7 +126,7 @@ def measure_memory_of_others(snapshot: Snapshot, node: Node) -> int:
 
 
 def _list_other_nodes(snapshot: Snapshot, node: Node, excluded: Collection[str]) -> list[Node]:
-    """Those on its machine."""
+    """Return the nodes on the same machine, except the excluded ones."""
     machine = find_shared_machine(snapshot.nodes, node.name)
     return [other for other in machine.nodes if other.name not in excluded] if machine else []
 
@@ -141,7 +147,10 @@ def _check_size_known(node: Node) -> Check:
 
 
 def _check_definition(node: Node, wanted: Size) -> Iterator[Check]:
-    """The size lasts. Otherwise a member would be created again with its old memory, but with its larger cache."""
+    """Yield a failed check if the new size would not last when the node is created again.
+
+    A member would then have its old memory, but its larger cache.
+    """
     definition = node.size_definition
     if definition is None or not (missing := definition.list_missing_settings(wanted)):
         return
@@ -161,7 +170,7 @@ def _check_definition(node: Node, wanted: Size) -> Iterator[Check]:
 
 
 def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
-    """Each value applies to this node and is not above its maximum."""
+    """Check that each value applies to this node, and is not above its maximum."""
     for name in Size.__struct_fields__:
         value = getattr(wanted, name)
         maximum = getattr(node.max_size, name)
@@ -185,7 +194,7 @@ def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
 
 
 def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChange | None) -> Iterator[Check]:
-    """The new memory is enough for what is in use, and for the cache and the rest of mongod."""
+    """Check that the new memory is enough for what is in use, and for the cache and the rest of mongod."""
     if own_cache:
         yield from own_cache.checks
         current = replace(current, cache_bytes=own_cache.old_bytes)

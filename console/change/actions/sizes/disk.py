@@ -20,7 +20,7 @@ MAX_DISK_BYTES = 2**50
 LAYER_OVERHEAD_BYTES = 16 * MIB
 """What a layer may leave unused at the end of the one below: for alignment, or a copy of the partition table."""
 GROWTH_WARNING_FACTOR = 10
-"""More growth than this may be a mistake in the unit."""
+"""The factor of growth above which the plan warns, because the unit may be a mistake."""
 STEP_TIMEOUT_S = 120.0
 
 TargetLayerSizes = list[tuple[LayerSize, int]]
@@ -69,7 +69,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
 
 
 def read_current_disk_size(snapshot: Snapshot, name: str) -> CurrentParameterValue:
-    """The field starts empty, because even the current size can enlarge a partition."""
+    """Return the current size for a form. Its field starts empty, because even that size can enlarge a partition."""
     facts = snapshot.get_inspection(DiskQuestion(name)).disk
     if facts is None:
         return CurrentParameterValue(value="", range_hint="can only grow", display_text="unknown")
@@ -112,7 +112,7 @@ def _check_size(sized: LayerSize, size_bytes: int) -> Iterator[Check]:
 
 
 def _check_identity(snapshot: Snapshot, name: str, facts: DiskFacts, growing: TargetLayerSizes) -> Iterator[Check]:
-    """mongod, the node and the hypervisor mean the same storage."""
+    """Check that mongod, the node and the hypervisor mean the same storage."""
     member = snapshot.find_member(name)
     (lowest, needed) = growing[0]
     if member and member.health is Health.UP and member.disk_bytes:

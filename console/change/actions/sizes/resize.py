@@ -53,7 +53,7 @@ from console.cluster.snapshot.questions import CacheQuestion, DiskQuestion
 
 
 def _has_cache(snapshot: Snapshot, target: str) -> bool:
-    """Also true while its size is unknown."""
+    """Whether the target has a cache that can be resized; also true while its size is unknown."""
     node = snapshot.find_node(target)
     if node is None or node.size is None:
         return True
@@ -116,7 +116,7 @@ PARAMETERS = (*SIZE_PARAMETERS, *service.PARAMETERS)
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """The disk comes first: a restart may rename its devices, and needs free space."""
+    """Plan the resize. The disk comes first: a restart may rename its devices, and needs free space."""
     roles = service.find_node_components(snapshot, target)
     disk_bytes = int(parameters["disk"])
     node = roles.node
@@ -177,7 +177,10 @@ def _is_live(plan: Plan) -> bool:
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
-    """A service that keeps running may use more memory than before the interruption."""
+    """Return the checks before a resize is resumed.
+
+    A service that keeps running may use more memory than before the interruption.
+    """
     if not _is_live(plan):
         return check_resume(snapshot, plan)
     node = service.find_node(snapshot, plan.target)
@@ -269,7 +272,10 @@ def _make_steps(
     *,
     restart: bool,
 ) -> tuple[Step, ...]:
-    """The cache changes while the node has the larger memory, so that it fits at every step, and in a rollback."""
+    """Return the steps that change memory, CPUs, workers and cache.
+
+    The cache changes while the node has the larger memory, so that it fits at every step, and in a rollback.
+    """
     if wanted == Size():
         return cache.steps
     name = roles.node.name
@@ -302,7 +308,10 @@ def _make_steps(
 
 
 def _describe_leftover(node: Node, wanted: Size) -> str:
-    """A rollback cannot remove the first limit of a container, and sets it to the size of the host instead."""
+    """Return what a rollback leaves changed; empty if it is exact.
+
+    A rollback cannot remove the first limit of a container, and sets it to the size of the host instead.
+    """
     before = (node.size or Size()).only(wanted).known
     limit = format_size(Size(**{name: before[name] for name in node.irremovable_limits if name in before}))
     if not limit:

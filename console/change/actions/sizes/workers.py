@@ -14,11 +14,13 @@ from console.cluster.remaining_traffic import is_out_of_service
 from console.cluster.snapshot import Admin, Node, Size, Snapshot
 
 MAX_MEMORY_USAGE = 0.9
-"""The rest is a reserve, because one request can need more than the mean."""
+"""The share of the memory that workers may use. The rest is a reserve: a request can need more than the mean."""
 
 
 def check_memory_for_workers(node: Node, wanted: Size, reserved_bytes: int) -> Iterator[Check]:
-    """For more workers or less memory. Each worker is assumed to need what one needs now; an estimate only warns.
+    """Check that the workers fit, if there are to be more of them or less memory.
+
+    Each worker is assumed to need what one needs now. That is an estimate, so it only warns.
 
     `reserved_bytes` is what the rest of its machine needs.
     """
@@ -49,7 +51,7 @@ def check_memory_for_workers(node: Node, wanted: Size, reserved_bytes: int) -> I
 
 
 def list_worker_notes(snapshot: Snapshot, node: Node, wanted: Size) -> Iterator[str]:
-    """What the plan could not compare."""
+    """Yield notes on what the plan could only estimate, or not compare at all."""
     if node.size is None or "app" not in node.roles:
         return
     if _has_less_memory(node, wanted) and not node.size.workers:
@@ -63,9 +65,9 @@ def list_worker_notes(snapshot: Snapshot, node: Node, wanted: Size) -> Iterator[
 
 
 def warn_of_worker_reload(snapshot: Snapshot, plan: Plan, node: Node, wanted: Size) -> Plan:
-    """For a change without a restart. Most programs reload for it, and the console cannot see whether that is graceful.
+    """Return the plan with a warning if it changes the workers of a running server that can get requests.
 
-    So the plan is not safe while the server can get requests.
+    Most programs reload for that, and the console cannot see whether that is graceful. So the plan is not safe.
     """
     server = snapshot.find_app_server(node.name)
     if server is None or not wanted.workers:
@@ -96,7 +98,10 @@ def list_worker_risks(snapshot: Snapshot, node: Node, wanted: Size) -> tuple[Ris
 
 
 def _find_available_bytes(node: Node, wanted: Size, reserved_bytes: int) -> int | None:
-    """Its own limit, or what its machine has left if that is less. A virtual machine grows with its limit."""
+    """Return the node's own limit, or what its machine has left if that is less.
+
+    A virtual machine grows with its limit.
+    """
     limit = wanted.memory_bytes or (node.size.memory_bytes if node.size else None)
     if not node.memory_bytes or (wanted.memory_bytes or 0) > node.memory_bytes:
         return limit
