@@ -31,7 +31,7 @@ USER_AGENT = "watchkeeper"
 HEADERS_WITHOUT_SECRETS = ("host", "accept", "accept-encoding", "user-agent")
 STATUS_CODE_UPPER_BOUND = 1000
 MIN_MASKED_SECRET_LENGTH = 4
-"""Masking shorter secrets would also mask status codes."""
+"""The length from which a value in the query is masked. Masking shorter ones would also mask status codes."""
 URL_SAFE_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 """Characters that stay as they are in the path of a request; `%` begins one that is encoded already."""
 FINGERPRINT_PATTERN = re.compile(r"[0-9A-Fa-f]{2}(:?[0-9A-Fa-f]{2}){31}")
@@ -72,7 +72,7 @@ class HealthCheckClient:
     """Sends the requests of a health check to the address of any server."""
 
     def __init__(self, settings: CheckSettings, tunnel: api.Tunnel | None = None, *, has_secrets: bool = False) -> None:
-        """Raises ValueError for an invalid ca_file."""
+        """Prepare the client. Raises ValueError for an invalid ca_file."""
         self._settings = settings
         self._tunnel = tunnel
         self._tls = make_tls_context(settings.scheme, settings.ca_file) if settings.scheme == "https" else None
@@ -145,7 +145,10 @@ class HealthCheckClient:
     async def _send_unless_port_uses_tls(
         self, request: Request, address: str, port: int, read: bool, timeout: asyncio.Timeout
     ) -> Response:
-        """The port is examined before the first request, and after each one that may have reached TLS."""
+        """Send a request with secrets without TLS, but refuse if the port turns out to use TLS.
+
+        The port is examined before the first request, and after each one that may have reached TLS.
+        """
         if (address, port) not in self._plain_ports:
             if await self._uses_tls(request, address, port):
                 raise RequestError(TLS_PORT_REASON, api.Health.UNKNOWN, sent=False)
@@ -157,7 +160,10 @@ class HealthCheckClient:
         return response
 
     async def _uses_tls(self, request: Request, address: str, port: int) -> bool:
-        """A request without secrets comes first, because servers without TLS log a handshake as an attack."""
+        """Whether a port uses TLS.
+
+        A request without secrets comes first, because servers without TLS log a handshake as an attack.
+        """
         headers = {name: value for name, value in request.headers.items() if name.lower() in HEADERS_WITHOUT_SECRETS}
         without_secrets = Request(method="HEAD", target=request.target.partition("?")[0], headers=headers)
         with suppress(RequestError, ConnectionResetError):
@@ -181,7 +187,10 @@ class HealthCheckClient:
 
 
 def _may_require_tls(response: Response) -> bool:
-    """To a plain request on a TLS port, nginx and Apache answer with 400, or with a redirect if so configured."""
+    """Whether an answer may mean that the port uses TLS.
+
+    To a plain request on a TLS port, nginx and Apache answer with 400, or with a redirect if so configured.
+    """
     return response.status == 400 or response.headers.get("location", "").lower().startswith("https:")
 
 
@@ -287,7 +296,7 @@ def parse_statuses(statuses: Iterable[int | str]) -> frozenset[int]:
 
 @contextmanager
 def convert_connection_errors(address: str, deadline_s: float) -> Iterator[None]:
-    """Raises RequestError with the health that follows from the error."""
+    """Turn a failed connection in the block into a RequestError with the health that follows from it."""
     try:
         yield
     except TimeoutError:

@@ -208,7 +208,7 @@ class LibvirtResizer:
         return [*(maximums[name] for name in names), *commands]
 
     async def _read_fixed_maximums(self) -> tuple[str, ...]:
-        """Returns the notes for a plan. Raises ReadError."""
+        """Note which maximums NUMA cells or a CPU topology fix, and return the notes for a plan. Raises ReadError."""
         name = self._virsh.name
         if await self._virsh.commands.find_sudo_problem([self._virsh.make_argv(*READ_DEFINITION_ARGUMENTS)]):
             fix = "`watchkeeper config roles --use administrator` prints the sudo rule"
@@ -226,7 +226,10 @@ class LibvirtResizer:
 
     @property
     def _scopes(self) -> tuple[str, ...]:
-        """Separate commands, because some drivers do not accept both at once; the configuration is changed last."""
+        """The options that say where a size is set, with the configuration last.
+
+        Each gets its own command, because some drivers do not accept both at once.
+        """
         return ("--live", "--config") if self._live else ("--config",)
 
     async def _read_used_bytes(self) -> int | None:

@@ -79,7 +79,7 @@ def _list_models(facts: ProxyConfig, version: str, *, cookie: bool) -> dict[str,
 
 
 def _make_model(facts: ProxyConfig | None, peer: str, version: str, *, cookie: bool) -> ServerModel:
-    """The line of a peer, with the name, the address and the cookie of a new server."""
+    """Return the model of a new server: the line of a peer, with placeholders for name, address and cookie."""
     words = _generalize_options(facts, peer) if facts else ()
     with_cookie = ("cookie", "{server}") if cookie else ()
     shared = _make_line_options(peer, words) if facts else ("check",)
@@ -117,7 +117,7 @@ def find_template_server(servers: Iterable[StatsRow], facts: ProxyConfig | None)
 
 
 def _find_server_options(facts: ProxyConfig, server: str, template: str) -> tuple[str, ...]:
-    """Those of its line; without one, those that it got when it was added."""
+    """Return the parameters of a server's line or, if it has none, those that it got when it was added."""
     if server in facts.options_by_server:
         return facts.list_options_to_copy(server)
     host = _find_host_pattern(facts, template)
@@ -156,7 +156,10 @@ def _with_check(words: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _make_line_options(template: str, words: Sequence[str]) -> tuple[str, ...]:
-    """A configuration line like that of another server; it tracks the server of the same name, or has its own check."""
+    """Return the parameters for a new server's line, made from those of the server `template`.
+
+    If that one has `track`, the new one tracks the server of its own name, or gets its own check.
+    """
     tracked = next((value for word, value in pairwise(words) if word == "track"), "")
     backend, _, server = tracked.rpartition("/")
     if not tracked:

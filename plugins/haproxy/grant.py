@@ -29,7 +29,7 @@ DESCRIPTION = (
 async def add_script_step(
     permissions: Sequence[Permission], config_path: str, runtime: RuntimeApi, use: Use
 ) -> tuple[Permission, ...]:
-    """Give the step to the permissions that have none.
+    """Return the permissions, with the script's step in each one that has no step yet.
 
     They stay manual for a TCP socket, without `config`, and in a container, whose paths are not those of the host.
     """

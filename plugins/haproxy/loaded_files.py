@@ -32,16 +32,16 @@ class LoadedFiles(api.Immutable, kw_only=True):
     """The files and folders that HAProxy loads, in their order."""
 
     paths: tuple[str, ...]
-    """As the host names them."""
+    """Their paths, as the host names them."""
     obstacle: str | None = None
     """Why HAProxy would not see an edit."""
     has_file_mount: bool = False
-    """HAProxy sees a file through a mount of its own, which ends when an editor replaces the file."""
+    """Whether HAProxy sees a file through a mount of its own, which ends when an editor replaces the file."""
     view: MountView | None = None
     master_pid: int = 0
     """The process that reads the files."""
     has_master: bool = False
-    """That is another process than the worker, so a signal reloads HAProxy."""
+    """Whether that is another process than the worker, so that a signal reloads HAProxy."""
 
 
 class NextStart:
@@ -65,7 +65,10 @@ class NextStart:
         self._process = process
 
     async def find_files(self, deadline_s: float) -> LoadedFiles:
-        """Raises Refused if the host does not answer."""
+        """Return the files that the next start loads, by the rules of this module.
+
+        Raises Refused if the host does not answer.
+        """
         if self._commands is None or self._process is None or not self._config_paths:
             return self.known_files
         pid = self._process.process_id
@@ -93,7 +96,10 @@ class NextStart:
         return ProcessFacts(self._process.version if self._process else "", environment)
 
     async def _inspect(self, commands: CommandRunner, pid: int) -> LoadedFiles | None:
-        """In containers, several processes can have the same ID. None: the files of this one are unknown."""
+        """Return the files of the process with this ID, or None if they are unknown.
+
+        In containers, several processes can have the same ID.
+        """
         processes = await commands.read_fact(Processes(PROCESS_PATTERN))
         by_pid = {process.pid: process for process in processes}
         workers = sorted((each for each in processes if each.namespace_pid == pid), key=lambda each: each.in_container)
@@ -104,7 +110,10 @@ class NextStart:
         return found[0] if found and all(found) else None
 
     async def _translate(self, commands: CommandRunner, worker: HostProcess, master: HostProcess) -> LoadedFiles | None:
-        """The master process reads the files, and unlike its workers never enters a chroot."""
+        """Return the files of a process under the host's paths, or None if they are unknown.
+
+        The master process is asked, because it reads the files, and unlike its workers never enters a chroot.
+        """
         named = list_file_arguments(master.arguments)
         if not named or not all(path.startswith("/") for path in named):
             return None
@@ -146,7 +155,10 @@ def _includes(paths: Collection[str], file: str) -> bool:
 
 
 async def _match_links(commands: CommandRunner, paths: Sequence[str], main: str) -> list[str] | None:
-    """The paths, if one of them leads to the main file through a symbolic link. Sudo rules have the name in `main`."""
+    """Return the paths if one of them leads to the main file through a symbolic link, or else None.
+
+    That file gets the name in `main`, because the sudo rules have it.
+    """
     if not main.startswith("/"):
         raise ProcessListError(f"the full path of {main} is unknown")
     resolved = await resolve_paths(commands, [*paths, main])

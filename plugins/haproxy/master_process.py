@@ -28,7 +28,7 @@ class MasterProcess:
             raise api.Refused(api.Reason("this user may not send a signal to HAProxy", fix="set `sudo = true`"))
 
     async def reload(self) -> None:
-        """Also raises Unclear."""
+        """Send the signal that reloads HAProxy. Raises Refused or Unclear."""
         commands, pid = await self._find()
         commands.get_output(await commands.send_change(_make_argv("USR2", pid)))
 
@@ -45,5 +45,5 @@ class MasterProcess:
 
 
 def _make_argv(signal: str, pid: int) -> list[str]:
-    """The shell has `kill` also where procps is not installed."""
+    """Return the command that sends a signal. It uses the shell's `kill`, because procps may be missing."""
     return ["sh", "-c", f"kill -{signal} {pid}"]

@@ -22,13 +22,16 @@ from .sections import Line
 
 LIST_FILES_SCRIPT = """for start; do for file in "$start"* "${start%/}"/*; do
 [ -d "$file" ] || ls -d "$file"; done; done"""
-"""It also lists a link whose target is in a closed folder."""
+"""Prints the files that begin with each path, or are in it; also a link whose target is in a closed folder."""
 
 
 async def compare_certificates(
     peer: CommandRunner, host: CommandRunner, lines: Sequence[Line], *, copies_hidden: bool
 ) -> api.Preparation:
-    """Whether hidden files are missing is unknown, so the caller decides whether they are copied. Raises Refused."""
+    """Return what the new host lacks of the peer's certificates, and how to provide it.
+
+    Whether hidden files are missing is unknown, so the caller decides whether they are copied. Raises Refused.
+    """
     lists = await _read_crt_lists(peer, lines)
     certificates = [each for each in list_certificates(lines, lists) if each.path.startswith("/")]
     existing = await _list_files(peer, certificates)
@@ -54,7 +57,7 @@ async def compare_certificates(
 
 
 async def _read_crt_lists(peer: CommandRunner, lines: Sequence[Line]) -> dict[str, str]:
-    """Without those that cannot be read."""
+    """Return the text of each `crt-list` by its path, without those that cannot be read."""
     closed_files = ClosedFiles(peer.shell, DEADLINE_S) if peer.uses_sudo else None
     texts = {}
     for path in list_crt_lists(lines):
@@ -82,7 +85,7 @@ async def _list_exposed_files(
 
 
 async def _is_absent(host: CommandRunner, path: str) -> bool:
-    """False in a closed folder, where it may exist."""
+    """Whether a file surely does not exist. In a closed folder, it may."""
     return "No such file" in (await host.run(["env", "LC_ALL=C", "ls", "-dL", "--", path])).stderr
 
 
@@ -97,7 +100,10 @@ def _list_named_extras(certificate: NamedCertificate) -> list[str]:
 
 
 def _is_folder(certificate: NamedCertificate) -> bool:
-    """By its name, because it may be hidden: /etc/ssl/private is one, and /etc/ssl/private/site.pem is not."""
+    """Whether a certificate's path is a folder, such as /etc/ssl/private.
+
+    Its name decides, because it may be hidden.
+    """
     return posixpath.splitext(certificate.path)[1] in ("", ".d")
 
 
@@ -106,7 +112,10 @@ def _get_path_start(certificate: NamedCertificate) -> str:
 
 
 def _keep_own_files(host: str, folder: str) -> Iterator[api.Instruction]:
-    """HAProxy would load the backups that the copy makes as certificates, and other programs may need these files."""
+    """Yield the instructions that put the new host's own files in a folder back after a copy.
+
+    HAProxy would load the backups that the copy makes as certificates, and other programs may need these files.
+    """
     lines = (
         f"for old in {shlex.quote(folder.rstrip('/'))}/*.~*~; do",
         '  [ ! -e "$old" ] || mv "$old" "${old%.~*~}"; done',

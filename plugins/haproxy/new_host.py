@@ -40,7 +40,10 @@ NONLOCAL_BIND_LINES = (
 async def compare_hosts(
     source: str, new: api.NewBalancer, settings: Settings, paths: Sequence[str], units: Sequence[str]
 ) -> api.Preparation:
-    """`paths` are the files and folders that the source has loaded. Raises Refused."""
+    """Return how the new host differs from the load balancer `source`, and how to prepare it.
+
+    `paths` are the files and folders that the source has loaded. Raises Refused.
+    """
     if not settings.config:
         raise api.Refused("set `config` to the path of haproxy.cfg")
     peer = CommandRunner(new.peer_shells[source], DEADLINE_S, sudo=settings.sudo, host=source)
@@ -80,7 +83,7 @@ async def compare_hosts(
 
 
 async def _read_lines(host: CommandRunner, paths: Sequence[str]) -> list[Line]:
-    """A missing file has none. Of a folder, HAProxy loads the files that end in .cfg."""
+    """Return the lines of these files, and of the .cfg files in these folders. A missing file has none."""
     closed_files = ClosedFiles(host.shell, DEADLINE_S) if host.uses_sudo else None
     listing = await host.run(["env", "LC_ALL=C", "find", "-L", *paths, "-maxdepth", "1", "-type", "f"])
     if "Permission denied" in listing.stderr:
@@ -95,7 +98,10 @@ def _is_loaded(file: str, path: str) -> bool:
 
 
 async def _find_error(shell: api.Shell, settings: Settings) -> str:
-    """Empty also if the test is not permitted: the start of the load balancer is proved later."""
+    """Return why HAProxy rejects its configuration on a host, or an empty text.
+
+    A test that is not permitted is no error: the start of the load balancer is proved later.
+    """
     with suppress(api.Refused):
         verification = await verify_configuration(shell, settings, None)
         if verification.is_passed is False:

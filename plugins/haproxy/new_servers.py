@@ -14,7 +14,10 @@ LOCAL_ADDRESS_PATTERN = re.compile(r"unix@|abnsz?@|/|(\w+@)?(127\.|(localhost|\[
 
 
 def list_server_differences(wanted: Sequence[Line], present: Sequence[Line], path: str) -> list[str]:
-    """A clone has the right backends, but the servers from before the replacement."""
+    """Return how the backends and servers of a new host differ from the wanted ones.
+
+    A clone has the right backends, but the servers from before the replacement.
+    """
     wanted_backends = parse_backends(wanted)
     present_backends = parse_backends(present)
     if lacking := wanted_backends.keys() - present_backends.keys():

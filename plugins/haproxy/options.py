@@ -29,7 +29,7 @@ NEGATING_OPTIONS = {
     "ssl-reuse": "no-ssl-reuse",
     "stick": "non-stick",
 }
-"""Accepted in the configuration only: each disables another parameter, which is then not sent."""
+"""Parameters that only the configuration accepts. Each disables another parameter, which is then not sent."""
 RELOAD_ONLY_OPTIONS = {
     "cc": 1,
     "log-bufsize": 1,
@@ -39,9 +39,9 @@ RELOAD_ONLY_OPTIONS = {
     "quic-cc-algo": 1,
     "tcp-ut": 1,
 }
-"""Not accepted at run time; the server works without them."""
+"""Parameters that are not accepted at run time, with the number of their values. The server works without them."""
 UNSUPPORTED_OPTIONS = {"namespace": 1, "socks4": 1, "tcp-md5sig": 1}
-"""Not accepted at run time; the server cannot be used without them."""
+"""Parameters that are not accepted at run time, and without which the server cannot be used."""
 
 OPTIONS_WITH_VALUE = frozenset(
     {"addr", "agent-addr", "agent-inter", "agent-port", "agent-send", "alpn", "ca-file", "cc", "check-alpn"}
@@ -137,7 +137,10 @@ def to_runtime_options(words: tuple[str, ...]) -> RuntimeOptions:
 
 
 def _list_implied_check_options(words: Sequence[str]) -> list[str]:
-    """A check without its own port or address connects like the traffic, but only for a server in haproxy.cfg."""
+    """Return the parameters that make a check connect like the traffic.
+
+    A check without its own port or address does so by itself, but only for a server in haproxy.cfg.
+    """
     options = parse_options(words)
     if "port" in options or "addr" in options:
         return []

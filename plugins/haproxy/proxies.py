@@ -40,17 +40,17 @@ class ProxyConfig(msgspec.Struct):
     has_persist_option: bool = False
     has_force_persist: bool = False
     redispatches: bool = False
-    """After a failed connection, it tries another server."""
+    """Whether it tries another server after a failed connection."""
     use_server_targets: list[str] = []
     uses_all_backups: bool = False
-    """All backup servers take over when no regular server is usable, not only the first one."""
+    """Whether all backup servers take over when no regular server is usable, and not only the first one."""
     disabled: bool = False
     default_server_options: tuple[str, ...] = ()
     """The parameters of `default-server`, which apply to every server line after it."""
     defaults_by_server: dict[str, tuple[str, ...]] = {}
     """The parameters of `default-server` at the line of each server."""
     new_line_place: NewLinePlace | None = None
-    """None: it has no server outside of conditions, so a new line goes to its end."""
+    """Where a new server's line goes. None: it has no server outside of conditions, so the line goes to its end."""
     named_default_options: dict[str, tuple[str, ...]] = {}
     """The parameters of each `default-server name NAME` of HAProxy 3.5, which apply only to a line with `from`."""
     options_by_source: dict[str, tuple[str, ...]] = {}
@@ -78,7 +78,7 @@ class ProxyConfig(msgspec.Struct):
     state_file: str = ""
     """The file from which a new process loads the states of its servers; empty: none."""
     has_zero_warning: bool = False
-    """The section `global` lets every warning prevent a start."""
+    """Whether the section `global` lets every warning prevent a start."""
     reload_limit: str = ""
     """The line `hard-stop-after` of the section `global`."""
     lines: list[Line] = []
@@ -87,12 +87,12 @@ class ProxyConfig(msgspec.Struct):
     cached_models: dict[tuple[str, bool], dict[str, ServerModel]] = {}
     """What `list_models` has found, for a version of HAProxy with or without cookies; it is asked at every read."""
     has_namesake: bool = False
-    """Another section has its name, and a condition that is not understood may choose between them."""
+    """Whether another section has its name. A condition that is not understood may choose between them."""
     state_doubt: str | None = None
     """The condition or variable that decides whether `default-server` has `disabled`, if only HAProxy knows it."""
     state_doubt_by_server: dict[str, str] = {}
     servers_with_disabled_default: set[str] = set()
-    """Those that are disabled, or may be, unless their own line says otherwise."""
+    """The servers that are disabled, or may be, unless their own line says otherwise."""
 
     def make_derived_section(self) -> ProxyConfig:
         """A new section that has this one as its defaults."""
@@ -190,7 +190,7 @@ class ProxyConfig(msgspec.Struct):
         return "disabled" in self.default_server_options or self.state_doubt is not None
 
     def apply_line(self, line: Line, backends: Mapping[str, ProxyConfig]) -> None:
-        """`backends` are those before this line, from which a server can inherit."""
+        """Add one line to this section. `backends` are those before this line, from which a server can inherit."""
         self.lines.append(line)
         words = line.words
         if words[0] in ("server", "server-template", "default-server") and "from" in words[1:-1]:
@@ -244,7 +244,10 @@ class ProxyConfig(msgspec.Struct):
                 self.disabled = state == "disabled"
 
     def _follow_default_state(self, line: Line) -> None:
-        """The condition of a whole backend leaves no doubt: without that section, it would have no servers."""
+        """Update `state_doubt` after a `default-server` line.
+
+        The condition of a whole backend leaves no doubt: without that section, it would have no servers.
+        """
         state = find_state(line.words[OPTION_POSITIONS["default-server"] :])
         if state is None:
             return
@@ -289,7 +292,10 @@ class ProxyConfig(msgspec.Struct):
         return *defaults, *words
 
     def _find_source_options(self, source: str, backends: Mapping[str, ProxyConfig]) -> tuple[str, ...]:
-        """Of `be:[BACKEND]`, which is its `default-server`, of `srv:[BACKEND/]NAME`, or of `none`."""
+        """Return the parameters that a value of `from` stands for.
+
+        It is `be:[BACKEND]` for the `default-server` of that backend, `srv:[BACKEND/]NAME`, or `none`.
+        """
         kind, _, path = source.partition(":")
         if kind == "be":
             return backends.get(path, self).default_server_options
@@ -311,7 +317,7 @@ class ProxyConfig(msgspec.Struct):
 
 
 def parse_expect_rule(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
-    """Of an `http-check expect`: whether its match is negated, the kind of match, and its values."""
+    """Return whether the match of an `http-check expect` is negated, the kind of match, and its values."""
     rest = iter(words)
     negated = False
     for word in rest:

@@ -18,7 +18,7 @@ ANSWER_MARGIN_S = 5.0
 RECHECK_INTERVAL_S = 3.0
 FAILED_INTERVAL_S = 15.0
 REFUSED_INTERVAL_S = 300.0
-"""Each question to sudo adds a line to the log of the host."""
+"""The pause after sudo could not be used. It is long, because each question to sudo adds a line to the host's log."""
 FIND_INTERPRETER_SCRIPT = load_script(__file__, "find_interpreter.sh")
 PERL_PROGRAM = (
     r'use Socket; ($path, $seconds) = @ARGV; $| = 1; $SIG{PIPE} = "IGNORE"; $SIG{ALRM} = sub { die }; print "ready\n"; '
@@ -78,7 +78,10 @@ class SocketRelay:
         return self._program is not None and not self._program.has_ended
 
     async def start(self) -> bool:
-        """Whether it runs; only if the socket is closed to this user. The start outlasts a caller's deadline."""
+        """Start the relay if the socket is closed to this user, and return whether it runs.
+
+        The start outlasts a caller's deadline.
+        """
         if self._starting is None or self._starting.done():
             if self.is_running or time.monotonic() < self._retry_at_s:
                 return self.is_running
@@ -87,7 +90,7 @@ class SocketRelay:
         return self.is_running
 
     async def send(self, line: bytes) -> asyncio.Task[bytes]:
-        """Return the task that reads the answer. Raises ShellError if nothing was sent.
+        """Send a command, and return the task that reads its answer. Raises ShellError if nothing was sent.
 
         An answer is read even if its caller has given up, so that it is never taken for that of the next command.
         """
@@ -124,7 +127,10 @@ class SocketRelay:
         self._retry_at_s = time.monotonic() + interval_s
 
     async def _start_program(self, interpreters: list[str]) -> str:
-        """Return why this host cannot run it; empty: it runs. Raises ShellError or TimeoutError."""
+        """Start the relay with sudo; return why this host cannot run it, or an empty text.
+
+        Raises ShellError or TimeoutError.
+        """
         shell = self._commands.shell
         if not isinstance(shell, StartsPrograms):
             return "to open it with sudo, use the plugin `ssh` in [shell]"

@@ -11,12 +11,15 @@ HTTPS_REDIRECT_PATTERN = re.compile(r"(http-request )?redirect .*\b(scheme|locat
 
 
 def redirects_to_https(body: Sequence[list[str]]) -> bool:
-    """HAProxy then answers a request without TLS itself, also while all servers are down."""
+    """Whether a section redirects to HTTPS.
+
+    HAProxy then answers a request without TLS itself, also while all servers are down.
+    """
     return any(HTTPS_REDIRECT_PATTERN.match(" ".join(words)) for words in body)
 
 
 def find_host_by_backend(header: Sequence[str], body: Sequence[list[str]]) -> dict[str, str]:
-    """The backends that such a request can reach, each with the host name that selects it; empty: any name."""
+    """Return the backends that a request for `/` can reach, each with the host name that selects it, or "" for any."""
     tests = {words[1]: " ".join(words[2:]) for words in reversed(body) if words[0] == "acl" and words[2:]}
     hosts = dict.fromkeys(header[1:2], "") if header[0] == "listen" else {}
     for words in body:

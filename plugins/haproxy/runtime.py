@@ -32,7 +32,7 @@ class CommandNotSentError(Exception):
         super().__init__(reason)
         self.health = health
         self.may_be_stopped = may_be_stopped
-        """A stopped HAProxy would cause this failure."""
+        """Whether a stopped HAProxy would cause this failure."""
 
 
 class NoAnswerError(Exception):
@@ -40,14 +40,14 @@ class NoAnswerError(Exception):
 
 
 def require_valid_name(name: str) -> str:
-    """The name itself. Raises Refused for one that could contain another command."""
+    """Return the name unchanged. Raises Refused for one that could contain another command."""
     if not SAFE_NAME_PATTERN.fullmatch(name):
         raise api.Refused(f"{name!r} is not a valid name in HAProxy: use letters, digits, '_', '.', ':' and '-'")
     return name
 
 
 def format_entry(backend: str, server: str) -> str:
-    """`backend/server`. Raises Refused for a name that could contain another command."""
+    """Return `backend/server`. Raises Refused for a name that could contain another command."""
     return f"{require_valid_name(backend)}/{require_valid_name(server)}"
 
 
@@ -61,7 +61,7 @@ def split_options(options: str) -> list[str]:
 
 
 def require_valid_address(address: str) -> str:
-    """The address itself. Raises Refused for one that HAProxy does not accept."""
+    """Return the address unchanged. Raises Refused for one that HAProxy does not accept."""
     host, _, port = address.rpartition(":")
     try:
         # The zone of an IPv6 address can be any text, and a digit can be of any script.
@@ -129,7 +129,7 @@ class RuntimeApi:
 
     @property
     def is_local(self) -> bool:
-        """The socket is a local file or a loopback port."""
+        """Whether the socket is a local file or a loopback port."""
         is_loopback = self._host in ("localhost", "::1") or self._host.startswith("127.")
         return self.is_local_file or (self.shell is None and is_loopback)
 
@@ -139,7 +139,7 @@ class RuntimeApi:
         return LocalShell() if self.is_local_file else self.shell
 
     async def wait_for_tunnel(self) -> None:
-        """Its login is no part of a deadline. Raises CommandNotSentError."""
+        """Wait until the tunnel is open, so that its login is no part of a deadline. Raises CommandNotSentError."""
         try:
             async with fail_on_tunnel_loss(self._tunnel, self._host, self._port):
                 return
@@ -195,7 +195,10 @@ class RuntimeApi:
         return await api.open_connection(self._host, self._port, tunnel=self._tunnel)
 
     async def _open_allowed_file(self, shell: api.Shell) -> tuple[StreamReader, StreamWriter] | SocketRelay:
-        """A team's socket comes before sudo, which its members do not have, unless it allows no changes."""
+        """Open the socket file: the configured one, a team's socket, or through the relay with sudo.
+
+        A team's socket comes before sudo, which its members do not have, unless it allows no changes.
+        """
         path = self.socket.path
         try:
             return await self._open_file(path)

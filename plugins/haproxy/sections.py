@@ -41,10 +41,10 @@ class Line(Immutable):
     used_variable_defaults: tuple[tuple[str, str], ...] = ()
     """Name and value of each variable for which the default was used."""
     has_open_quote: bool = False
-    """A quote is not closed: HAProxy refuses the file."""
+    """Whether a quote is not closed, so that HAProxy refuses the file."""
     path: str = ""
     text: str = ""
-    """As it is written, without indentation and line end."""
+    """The line as it is written, without indentation and line end."""
     depth: int = 0
     """The number of `.if` blocks around it."""
 

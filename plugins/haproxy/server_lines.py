@@ -139,7 +139,7 @@ def _make_variants(server: str, line: Line, *, inherits_disabled: bool) -> Writt
 
 
 def _apply_change(file: SourceFile, backend: ProxyConfig, change: LineChange) -> SourceFile:
-    """Raises Refused."""
+    """Return the file with one server line added, changed or removed. Raises Refused."""
     present = _read_server(backend, change.server) if change.server in backend.lines_by_server else None
     if isinstance(present, UneditableLine):
         raise Refused(present.reason)
@@ -167,7 +167,7 @@ def _apply_change(file: SourceFile, backend: ProxyConfig, change: LineChange) ->
 
 
 def _require_line_of(server: str, text: str, old: Line | None) -> str:
-    """The text itself. Raises Refused unless it is one line for that server; its name may be a variable."""
+    """Return the text unchanged. Raises Refused unless it is one line for that server; its name may be a variable."""
     words = _split(text)
     is_named = words[:2] == ["server", server] or (old is not None and words[:2] == _split(old.text)[:2])
     if not is_named or len(words) < FIRST_OPTION or any(mark in text for mark in "\n\r\0"):
@@ -193,7 +193,7 @@ def _split(text: str) -> list[str]:
 
 
 def _find_keyword(text: str, keyword: str) -> Iterator[int]:
-    """Its positions among the words of a server line; not where it is a name or a value."""
+    """Yield the positions of a parameter among the words of a server line; not where the word is a name or a value."""
     options = _split(text)[FIRST_OPTION:]
     return (FIRST_OPTION + position for position in find_keywords(options) if options[position] == keyword)
 

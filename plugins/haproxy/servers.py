@@ -121,7 +121,10 @@ def _explain_needed_line(server: str, facts: ProxyConfig | None, tracker: str | 
 
 
 def add_free_slots(backend: Backend, states: ServerStates, servers: Iterable[PoolMember]) -> Backend:
-    """`servers` has all slots while their name has no address at all, and otherwise only those that are used."""
+    """Return the backend with those slots of a `server-template` that have no address.
+
+    `servers` has all slots while their name has no address at all, and otherwise only those that are used.
+    """
     no_slots = {entry.server for entry in servers if entry.backend == backend.name and not entry.is_slot}
     flags_by_slot = {
         name: state.admin_state_flags
@@ -151,7 +154,10 @@ def list_disabled_at_start(backend: str, states: ServerStates) -> dict[str, bool
 
 
 def parse_status(status: str, flags: int, check: Health, tracked: str) -> ServerStatus:
-    """Only the flags show who has set a state, and that a server with a failed check is also drained."""
+    """Return the state of a server from its status and its flags.
+
+    Only the flags show who has set a state, and that a server with a failed check is also drained.
+    """
     admin = parse_forced_state(flags)
     is_disabled = admin is not Admin.MAINT and flags & (AdminFlag.INHERITED_MAINT | AdminFlag.UNRESOLVED)
     inherits_drain = admin is Admin.READY and bool(flags & AdminFlag.INHERITED_DRAIN)
@@ -191,7 +197,10 @@ def infer_admin_flags(status: str) -> int:
 
 
 def _find_unpublished_backends(rows: list[StatsRow]) -> set[str]:
-    """Since HAProxy 3.4. A `listen` section still serves its own clients; its frontend has the same name and ID."""
+    """Return the backends that are unpublished, which is possible since HAProxy 3.4.
+
+    A `listen` section does not count: it still serves its own clients. Its frontend has the same name and ID.
+    """
     frontends = {(row["pxname"], row.get("iid")) for row in rows if row["type"] == FRONTEND_TYPE}
     unpublished = {(row["pxname"], row.get("iid")) for row in rows if row["status"].endswith("(UNPUB)")}
     return {name for name, _ in unpublished - frontends}

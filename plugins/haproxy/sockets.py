@@ -61,7 +61,10 @@ def choose_socket(sockets: Iterable[Socket], files: Files) -> tuple[str, tuple[s
 
 
 def _rank_socket(socket: Socket) -> tuple[bool, ...]:
-    """At the same level, a file comes before `*:9999`, which has no login, and that before `127.0.0.1:9999`."""
+    """Return a sort key that puts the best socket first.
+
+    At the same level, a file comes before `*:9999`, which has no login, and that before `127.0.0.1:9999`.
+    """
     return not socket.is_connectable, not socket.is_admin, socket.address.startswith("tcp"), socket.is_loopback
 
 
@@ -92,7 +95,7 @@ def _to_url(text: str, files: Files) -> str:
 
 
 def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permission:
-    """The `stats socket` line."""
+    """Return the `stats socket` line that this use needs, with notes on who can open it."""
     level = REQUIRED_SOCKET_LEVELS[use]
     is_file = runtime.is_local_file or runtime.shell is not None
     mode = " mode 660" if is_file else ""

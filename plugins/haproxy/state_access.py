@@ -21,7 +21,10 @@ WRITE_SCRIPT = load_script(__file__, "write_state_file.sh")
 
 
 class StateFileAccess:
-    """Only an account that may run a shell as root uses sudo, so restricted accounts need no new rule."""
+    """Reads and writes the state files of one host.
+
+    Only an account that may run a shell as root uses sudo, so restricted accounts need no new rule.
+    """
 
     def __init__(self, host: str, shell: api.Shell, deadline_s: float, *, sudo: bool) -> None:
         self.commands = CommandRunner(shell, deadline_s, host=host)
@@ -29,7 +32,10 @@ class StateFileAccess:
         self._sudo_paths: set[str] = set()
 
     async def read(self, path: str) -> tuple[str | None, str]:
-        """The text, or None, and why the file cannot be read or written. Raises Refused without an answer."""
+        """Return the text of a file, or None, and why it cannot be read or written.
+
+        Raises Refused if the host does not answer.
+        """
         with override_output_limit(api.CONFIG_LIMIT_BYTES):
             result = await self.commands.run(["sh", "-c", READ_SCRIPT, "sh", path])
             access, _, text = result.stdout.partition("\n")
@@ -53,7 +59,7 @@ class StateFileAccess:
         return text, f"this user may not write to the folder of {path}: join the group of that folder, or {other_way}"
 
     async def write(self, path: str, text: str) -> str:
-        """Return why the file was not replaced; empty if it was."""
+        """Replace the file; return why that has failed, or an empty text."""
         commands = self._root if path in self._sudo_paths else self.commands.with_deadline(WRITE_TIMEOUT_S)
         try:
             result = await commands.send_change(_make_write_argv(path, text), stdin=text)
@@ -66,7 +72,10 @@ class StateFileAccess:
         return ""
 
     async def _can_use_sudo(self, path: str, text: str, *, is_closed: bool) -> bool:
-        """sudo is not asked about a file of the site, and its consent is kept until a write fails."""
+        """Whether sudo may write this file.
+
+        sudo is not asked about a file of the site, and its consent is kept until a write fails.
+        """
         must_ask = self._root.uses_sudo and path not in self._sudo_paths and (is_closed or OWNER_MARK in text)
         if must_ask and await self._root.is_allowed_by_sudo(_make_write_argv(path, text)):
             self._sudo_paths.add(path)

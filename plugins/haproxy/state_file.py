@@ -36,7 +36,7 @@ class FileContent(api.Immutable, kw_only=True):
     """One state file, as last read."""
 
     lines: Mapping[ServerKey, StateLine] | None = None
-    """None: it could not be read."""
+    """Its line for each server, or None if it could not be read."""
     is_foreign: bool = False
     is_damaged: bool = False
     problem: str = ""
@@ -59,7 +59,7 @@ class StateFiles:
         self._compared_states: list[Admin] = []
         self._due_s = -inf
         self._unwritable: dict[str, str] = {}
-        """Why HAProxy would not see a new file at that path."""
+        """Why HAProxy would not see a new file, for each path where that is so."""
 
     @property
     def is_used(self) -> bool:
@@ -82,13 +82,16 @@ class StateFiles:
                 self._unwritable[backend.state_file] = f"the folder of {seen} is not mounted from the host"
 
     def record_process(self, process: RunningProcess, began_s: float) -> None:
-        """Reads overlap, and one that began before the last change must not decide what is saved next."""
+        """Keep the running states, unless a read that began later has been recorded.
+
+        Reads overlap, and one that began before the last change must not decide what is saved next.
+        """
         if began_s >= self._process_read_s:
             self._process = process
             self._process_read_s = began_s
 
     async def refresh(self) -> None:
-        """The files are read again when a running state has changed, because any console may have written them."""
+        """Read the files again if that is due, or if a running state has changed: any console may have written them."""
         paths = {backend.state_file for backend in self.config.values()} - {""}
         states = [entry.admin for entry in self._process.servers] if paths else []
         if paths == self._contents.keys() and states == self._compared_states and time.monotonic() < self._due_s:
@@ -101,7 +104,10 @@ class StateFiles:
         self._compared_states = states
 
     async def read(self, path: str) -> FileContent:
-        """Never raises. Only the name of an unreadable file shows whose it is."""
+        """Return the content of a state file; a failure is its `problem`, and is not raised.
+
+        Only the name of an unreadable file shows whose it is.
+        """
         unread = FileContent(is_foreign=not path.endswith(OWN_FILE_SUFFIX))
         if self._access is None or not path.startswith("/"):
             return replace(unread, problem=f"the full path of {path} is unknown")
@@ -132,7 +138,7 @@ class StateFiles:
         return await self._write(path, self._make_rules(path).make_lines((backend, server), admin)) if path else ""
 
     async def remove_lines(self, servers: Collection[ServerKey]) -> str:
-        """Return why that has failed. It needs no running process."""
+        """Remove the lines of these servers, and return why that has failed, if it has. It needs no running process."""
         for path, content in self._own_files.items():
             kept = {key: line for key, line in (content.lines or {}).items() if key not in servers}
             if kept != content.lines and (problem := await self._write(path, kept)):
@@ -152,7 +158,10 @@ class StateFiles:
         return f"its state file is unknown, because haproxy.cfg cannot be read: {self.config_problem}"
 
     def find_saved_servers(self, entries: Collection[api.PoolMember]) -> list[ServerKey]:
-        """The lines for these entries of other load balancers. Raises Refused if a file could not be read."""
+        """Return the servers with a saved line that match these entries of other load balancers.
+
+        Raises Refused if a file could not be read.
+        """
         listed: list[ServerKey] = []
         for content in self._own_files.values():
             if content.lines is None:
@@ -166,7 +175,7 @@ class StateFiles:
         return path if path in self._own_files else ""
 
     def find_saved_state(self, backend: str, server: str) -> api.SavedState | None:
-        """None unless a file of this console applies to the server."""
+        """Return what is saved for a server, or None unless a file of this console applies to it."""
         path = self.find_own_path(backend)
         return dict(self._list_saved_states(path)).get((backend, server)) if path else None
 
@@ -185,13 +194,16 @@ class StateFiles:
         )
 
     def list_closed_servers(self, backend: str) -> set[str]:
-        """Those that a file of this console keeps out of service. It needs no running process."""
+        """Return the servers that a file of this console keeps out of service. It needs no running process."""
         path = self.find_own_path(backend)
         lines = (self._contents[path].lines or {}) if path else {}
         return {server for (name, server), line in lines.items() if name == backend and line.admin is not Admin.READY}
 
     def explain_failed_start(self) -> str:
-        """For a stopped HAProxy, whose file no action can save: what may keep it from starting, with the fix."""
+        """Return what in a state file may keep a stopped HAProxy from starting, with the fix; empty if nothing does.
+
+        No action can save the file while HAProxy is stopped.
+        """
         for path in self._own_files:
             if problem := self._find_start_problem(path):
                 return f"{problem}: if it does not start, run `sed -i '3,$d' {shlex.quote(path)}` on its host"
@@ -236,7 +248,7 @@ class StateFiles:
         return ""
 
     def _list_saved_states(self, path: str) -> Iterator[tuple[ServerKey, api.SavedState]]:
-        """None where haproxy.cfg decides: it lacks the server, or disables it."""
+        """Yield what a file has saved for each server, except those that haproxy.cfg lacks or disables."""
         content = self._contents[path]
         rules = self._make_rules(path)
         last_servers = rules.find_last_servers()
@@ -263,7 +275,10 @@ class StateFiles:
             yield key, saved
 
     def _describe_old_port(self, entry: api.PoolMember, *, is_listed: bool) -> str:
-        """The process keeps the port that it has loaded, also after `ready` has removed the line."""
+        """Return the conflict if the process uses another port for a server than haproxy.cfg has, or an empty text.
+
+        The process keeps the port that it has loaded, also after `ready` has removed the line.
+        """
         running = self._process.states[entry.backend, entry.server]
         _, port = split_address(self.config[entry.backend].addresses[entry.server])
         if not running.address or port in (None, running.port):

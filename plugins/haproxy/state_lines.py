@@ -24,14 +24,20 @@ class StateLine(Immutable):
     admin: Admin
     port: int
     is_stopped: bool = False
-    """HAProxy warns when it loads such a line. Watchkeeper 0.4.0 wrote it for maintenance."""
+    """Whether the line marks the server as stopped, of which HAProxy warns.
+
+    Watchkeeper 0.4.0 did so for maintenance.
+    """
     was_disabled: bool = False
-    """The configuration disabled the server then. If that has changed since, the configuration decides its state."""
+    """Whether the configuration disabled the server when the line was saved.
+
+    If that has changed since, the configuration decides its state.
+    """
     is_drained: bool = False
-    """Also beside maintenance."""
+    """Whether the server is drained, which it can also be during maintenance."""
     weight: int = 1
     configured_weight: int = 1
-    """`weight` applies only while the configuration still has this one."""
+    """The weight that the configuration had. `weight` applies only while it still has this one."""
 
     def predict_admin(self, *, is_disabled: bool) -> Admin:
         """The state with which HAProxy starts a server whose line is disabled, or is not."""
@@ -47,7 +53,10 @@ def name_own_file(config_path: str) -> str:
 
 
 def parse_state_lines(text: str) -> dict[ServerKey, StateLine] | None:
-    """By position, as HAProxy reads the file; None if it ignores the whole file, as it does for one short line."""
+    """Return the lines by server, or None if HAProxy ignores the whole file, as it does for one short line.
+
+    The fields are read by position, as HAProxy reads them.
+    """
     version, *lines = text.split("\n")
     rows = [row for row in map(str.split, lines) if row and not row[0].startswith("#")]
     if version != FORMAT_VERSION or any(len(row) < MIN_FIELDS for row in rows):

@@ -22,7 +22,7 @@ from .state_lines import ServerKey, StateLine
 from .zero_warning import WarningPolicy
 
 FIRST_VERSION_WITH_SILENT_DRAIN = (2, 8, 0)
-"""HAProxy 2.6 warns "remains in forced drain mode" when it loads a drain."""
+"""The first version that loads a drain silently. HAProxy 2.6 warns "remains in forced drain mode"."""
 
 
 class RunningProcess(Immutable, kw_only=True):
@@ -31,7 +31,7 @@ class RunningProcess(Immutable, kw_only=True):
     pid: int | None = None
     version: str = ""
     servers: Sequence[PoolMember] = ()
-    """Of all backends."""
+    """The servers of all backends."""
     states: ServerStates = field(default_factory=dict)
     managed_backends: Sequence[str] = ()
 
@@ -40,18 +40,21 @@ class StateRules(Immutable, kw_only=True):
     """The rules for one file."""
 
     backends: Mapping[str, ProxyConfig]
-    """Those that load this file."""
+    """The backends that load this file."""
     process: RunningProcess
     lines: Mapping[ServerKey, StateLine]
-    """Those that it has now."""
+    """The lines that the file has now."""
     warnings: WarningPolicy
 
     def list_servers(self) -> dict[ServerKey, PoolMember]:
-        """Those whose state the file can keep."""
+        """Return the servers whose state the file can keep."""
         return {(e.backend, e.server): e for e in self.process.servers if self.applies_to(e.backend, e.server)}
 
     def applies_to(self, backend: str, server: str) -> bool:
-        """Not to a slot of `server-template`, which may stand for another machine after a reload."""
+        """Whether the file can keep the state of this server.
+
+        It cannot for a slot of `server-template`, which may stand for another machine after a reload.
+        """
         config = self.backends.get(backend)
         running = self.process.states.get((backend, server))
         if running is None or not 0 <= running.port <= MAX_PORT:  # HAProxy does not load a negative offset of the port
@@ -70,7 +73,7 @@ class StateRules(Immutable, kw_only=True):
         }
 
     def find_last_servers(self) -> set[ServerKey]:
-        """Those that get no line even if they are out of service."""
+        """Return the servers that get no line even if they are out of service, as the last one of their backend."""
         spared = filter(None, (self._choose_spared_server(backend, {}) for backend in self.backends))
         return {key for key in spared if self._choose_spared_server(key[0], {key: Admin.DRAIN}) == key}
 
@@ -99,12 +102,18 @@ class StateRules(Immutable, kw_only=True):
         return admin is Admin.DRAIN and parse_version(self.process.version) < FIRST_VERSION_WITH_SILENT_DRAIN
 
     def _is_kept(self, entry: PoolMember) -> bool:
-        """An agent repeats its own request, and the backends of other teams get no new lines."""
+        """Whether the running state of a server is written to the file.
+
+        It is not if an agent repeats its own request, and the backends of other teams get no new lines.
+        """
         is_listed = (entry.backend, entry.server) in self.lines
         return not entry.agent and (is_listed or entry.backend in self.process.managed_backends)
 
     def _choose_spared_server(self, backend: str, changes: Mapping[ServerKey, Admin]) -> ServerKey | None:
-        """The one that is most likely to serve. A state that is saved already ends only if there is no other way."""
+        """Return the server of a backend that gets no line: the one that is most likely to serve.
+
+        A state that is saved already ends only if there is no other way.
+        """
 
         def rank(entry: PoolMember) -> tuple[bool, ...]:
             is_out = changes.get((backend, entry.server), entry.admin) is not Admin.READY

@@ -38,9 +38,10 @@ def describe_template_lines(config_path: str) -> str:
 async def list_setup_steps(
     name: str, paths: Sequence[str], runtime: RuntimeApi, files: StateFiles
 ) -> tuple[Permission, ...]:
-    """Only a note for a site with its own file, because HAProxy loads just one.
+    """Return the instructions that set up the state file.
 
-    The folder is beside haproxy.cfg, and so outside the chroot in which HAProxy's workers could write to it.
+    A site with its own file gets only a note, because HAProxy loads just one. The folder is beside haproxy.cfg, and so
+    outside the chroot in which HAProxy's workers could write to it.
     """
     place = Permission(where=f"haproxy.cfg of {name} ({PURPOSE})", host=name)
     try:

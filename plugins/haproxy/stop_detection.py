@@ -23,7 +23,7 @@ MIN_READ_TIMEOUT_S = 6.0
 """The shortest time limit: three commands over SSH take much longer than an answer on the socket."""
 INSPECT_SOCKET_SCRIPT = load_script(__file__, "inspect_socket.sh")
 LISTENER_PATTERN = re.compile(r" 00010000 0001 01 +\d+ (.+?)(?:\.\d+\.tmp)?$", re.MULTILINE)
-"""HAProxy binds to `PATH.PID.tmp` and renames that file."""
+"""A listening socket in /proc/net/unix. HAProxy binds to `PATH.PID.tmp` and renames that file."""
 
 
 class ConnectFailureDiagnoser:
@@ -38,7 +38,7 @@ class ConnectFailureDiagnoser:
         self._cached: tuple[str, float, CommandNotSentError] | None = None
 
     def record_response(self) -> None:
-        """The socket has answered, so it belongs to this host."""
+        """Note that the socket has answered, which proves that it belongs to this host."""
         self._has_answered = True
         self._cached = None
 

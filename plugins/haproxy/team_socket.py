@@ -11,9 +11,9 @@ from console.api import ReadingShell, Shell, ShellError
 
 TEAM_SOCKET_INFIX = ".watchkeeper-"
 SEARCH_INTERVAL_S = 3.0
-"""While HAProxy is stopped, every read fails, and must not start a search each time."""
+"""The time between two searches. While HAProxy is stopped, every read fails, and must not start one each time."""
 FIND_SCRIPT = 'for path in "$1"*; do if [ -S "$path" ] && [ -w "$path" ]; then printf %s "$path"; break; fi; done'
-"""The level follows the infix, so `admin` is found before `user`."""
+"""Prints the first such socket that this user may open. The level follows the infix, so `admin` is before `user`."""
 
 
 class SocketChoice:
@@ -29,7 +29,7 @@ class SocketChoice:
         return self.path.startswith(f"{self._address}{TEAM_SOCKET_INFIX}user")
 
     async def find_other(self, shell: Shell, failed_path: str) -> bool:
-        """Whether `path` is now another one than that which has failed."""
+        """Search for a team's socket if that is due, and return whether `path` now differs from the failed one."""
         if time.monotonic() >= self._search_due_s:
             self.path = await find_team_socket(shell, self._address) or self._address
             self._search_due_s = time.monotonic() + SEARCH_INTERVAL_S

@@ -24,9 +24,12 @@ class ProcessFacts(Immutable):
     """What the meaning of a configuration depends on, besides its text."""
 
     version: str = ""
-    """Empty if it is unknown."""
+    """The version of HAProxy; empty if it is unknown."""
     environment: Mapping[str, str | None] = {}
-    """None: that variable is not set. One that is missing here is unknown. The values may be secret."""
+    """The variables of the process, with None for one that is not set. One that is missing here is unknown.
+
+    The values may be secret.
+    """
 
 
 class Variables(msgspec.Struct):
@@ -41,7 +44,7 @@ class Variables(msgspec.Struct):
     version: str = ""
 
     def is_defined(self, name: str) -> bool | None:
-        """None if only HAProxy knows."""
+        """Whether a variable is set; None if only HAProxy knows."""
         if name in self.values or name in self.defaults:
             return True
         return self.environment[name] is not None if name in self.environment else None
@@ -129,7 +132,10 @@ def _tokenize(line: str) -> Iterator[tuple[str, str]]:
 
 
 def _expand_token(kind: str, text: str, variables: Variables) -> str:
-    """HAProxy replaces variables in weak quotes, and in addresses also without quotes."""
+    """Return a token with its escapes and variables replaced, unless it is in strong quotes.
+
+    HAProxy replaces variables in weak quotes, and in addresses also without quotes.
+    """
     if kind == "strong":
         return text
 

@@ -17,16 +17,16 @@ from .answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, StatsRow, get_int
 from .proxies import ProxyConfig
 
 RESPONSE_COUNT_COLUMNS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx")
-"""Without `hrsp_other`: there, frontends and backends count the requests that ended without any answer."""
+"""The columns that count answers. In `hrsp_other`, frontends and backends count requests that ended without any."""
 CLOSED_FRONTEND_STATUSES = ("STOP", "PAUSED")
 MIN_LIMITED_RATE_SHARE = 0.9
-"""`rate` is a sliding estimate, which stays a little below a limit that it has reached."""
+"""From this share on, a rate counts as limited: `rate` is a sliding estimate that stays a little below its limit."""
 RESPONSE_TIME_SAMPLES = 512
 """The requests in the average `rtime`: TIME_STATS_SAMPLES in the source, although the manual says 1024."""
 
 
 class Counters(TypedDict, total=False):
-    """As in `PoolMember`."""
+    """The fields of a `PoolMember` that count its requests."""
 
     requests: int
     errors: int
@@ -35,7 +35,7 @@ class Counters(TypedDict, total=False):
 
 
 def read_counters(row: StatsRow) -> Counters:
-    """Requests in HTTP mode, connections in TCP mode. Raises ParseError."""
+    """Return the counters of a row: of requests in HTTP mode, and of connections in TCP mode. Raises ParseError."""
 
     def add(*columns: str) -> int:
         return sum(get_int(row, column) or 0 for column in columns)
@@ -68,7 +68,10 @@ def read_counters(row: StatsRow) -> Counters:
 
 
 def find_backends_with_open_upgrades(rows: Sequence[StatsRow]) -> set[str]:
-    """A server counts the answer to a WebSocket at once, a backend only when it closes. Raises ParseError."""
+    """Return the backends that have an open WebSocket.
+
+    A server counts the answer to a WebSocket at once, a backend only when it closes. Raises ParseError.
+    """
     open_upgrades = Counter[str]()
     for row in (row for row in rows if row.get("hrsp_1xx", "0") != "0" and row["type"] in (SERVER_TYPE, BACKEND_TYPE)):
         count = get_int(row, "hrsp_1xx") or 0
@@ -77,7 +80,10 @@ def find_backends_with_open_upgrades(rows: Sequence[StatsRow]) -> set[str]:
 
 
 def name_long_connections(row: StatsRow, *, has_open_upgrades: bool) -> str:
-    """As `PoolMember.long_connections`. In HTTP mode, each request of a keep-alive or HTTP/2 connection is balanced."""
+    """Return the kind of long connections that a server has, for `PoolMember.long_connections`; empty for none.
+
+    In HTTP mode, each request of a keep-alive or HTTP/2 connection is balanced, so these do not count.
+    """
     if row.get("mode") == "tcp":
         return "TCP connections"
     return "WebSockets" if has_open_upgrades and get_int(row, "hrsp_1xx") else ""
@@ -118,7 +124,10 @@ def read_balancer_traffic(
 
 
 def _add_aborts(frontend: BalancerRoute, backends: Sequence[BalancerRoute]) -> BalancerRoute:
-    """A frontend counts a cancelled request as 4xx too, but only backends have the column `cli_abrt`."""
+    """Return the frontend with the aborts and own refusals of the backends.
+
+    A frontend counts a cancelled request as 4xx too, but only backends have the column `cli_abrt`.
+    """
     counted = [backend.answers for backend in backends if backend.answers and backend.answers.aborts]
     if not (frontend.answers and counted):
         return frontend
@@ -128,7 +137,10 @@ def _add_aborts(frontend: BalancerRoute, backends: Sequence[BalancerRoute]) -> B
 
 
 def _read_frontend(row: StatsRow, free_connections: int | None, *, shared: bool) -> BalancerRoute:
-    """The errors of a shared frontend may be those of another application, so they are not counted."""
+    """Return the state and the counters of a frontend.
+
+    The errors of a shared frontend may be those of another application, so they are not counted.
+    """
     sessions = get_int(row, "scur") or 0
     limit = get_int(row, "slim") or None
     if limit and free_connections is not None:
@@ -148,7 +160,11 @@ def _read_frontend(row: StatsRow, free_connections: int | None, *, shared: bool)
 
 
 def _read_backend(row: StatsRow, upgrades: int, server_refusals: int) -> BalancerRoute:
-    """A server counts the answer to a WebSocket at once, a backend only when it closes: it does not wait until then."""
+    """Return the state and the counters of a backend.
+
+    A server counts the answer to a WebSocket at once, a backend only when it closes. Open ones are taken off the
+    arrivals, so that they do not count as waiting.
+    """
     counters = read_counters(row)
     if "arrivals" in counters:
         counters["arrivals"] -= max(0, upgrades - (get_int(row, "hrsp_1xx") or 0))

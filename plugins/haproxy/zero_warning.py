@@ -18,7 +18,7 @@ class WarningPolicy(api.Immutable, kw_only=True):
     """What a warning does to the next start."""
 
     is_fatal: bool | None
-    """None: unknown."""
+    """Whether a warning prevents the start; None if that is unknown."""
     reason: str = ""
     """Where that is set, or why it is unknown."""
 
@@ -35,10 +35,10 @@ class WarningPolicyReader:
         self._config_path = config_path
         self._pid: int | None = None
         self._processes: list[HostProcess] = []
-        """In containers, several can have the same ID."""
+        """The processes with that ID. In containers, several can have the same one."""
 
     async def read(self, pid: int | None) -> WarningPolicy:
-        """Never raises."""
+        """Return what a warning would do to the next start. After a failed read that is unknown; nothing is raised."""
         try:
             arguments, paths = await self._read_command_line(pid)
             if "-dW" in arguments:
@@ -51,7 +51,7 @@ class WarningPolicyReader:
         return WarningPolicy(is_fatal=False)
 
     async def _read_command_line(self, pid: int | None) -> tuple[set[str], set[str]]:
-        """Its arguments, and what it loads besides haproxy.cfg. Raises Refused."""
+        """Return the arguments of the process, and what it loads besides haproxy.cfg. Raises Refused."""
         if pid != self._pid or not self._processes:
             processes = await self._commands.read_fact(Processes(PROCESS_PATTERN))
             self._processes = [process for process in processes if process.namespace_pid == pid]

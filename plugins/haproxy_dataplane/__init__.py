@@ -84,7 +84,7 @@ class DataPlane:
         return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
-        """The API reports only the age of the current worker."""
+        """Return that the old workers are unknown, with the age of the current one: the API reports only that."""
         uptime_s = (await self.look()).uptime_s or 0
         return api.OldWorkers(problem="the API does not report old workers", reload_age_s=uptime_s)
 
@@ -134,8 +134,11 @@ class DataPlane:
         return self._api.format_request("POST", *path, body=body)
 
     async def enable_check(self, backend: str, server: str) -> None:
-        """Enable the health check in the configuration and reload HAProxy: the API cannot start the check of a server
-        that was added at run time. Idempotent. Raises Refused or Unclear."""
+        """Enable the health check in the configuration, and reload HAProxy.
+
+        The API cannot start the check of a server that was added at run time. It is idempotent, and raises Refused or
+        Unclear.
+        """
         async with self._change_lock:
             config = await self._read_config(backend, server)
             entry = await self._read_entry(backend, server)

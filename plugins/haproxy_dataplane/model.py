@@ -25,14 +25,14 @@ class BackendSection(Immutable):
     """One backend: its configuration, its servers in it, at run time and in the statistics, each by name."""
 
     config: ApiObject
-    """With the settings that it inherits."""
+    """The configuration of the backend, with the settings that it inherits."""
     configured_servers: Mapping[str, ApiObject]
     runtime_servers: Mapping[str, ApiObject]
     stats: Mapping[str, ApiObject]
 
     @property
     def has_cookie(self) -> bool:
-        """Clients stick to a server through a cookie."""
+        """Whether clients stick to a server through a cookie."""
         return bool(self.config.get("cookie"))
 
     @property
@@ -176,7 +176,9 @@ def _shows_check(stats: ApiObject) -> bool:
 
 
 def _read_admin_flags(running: ApiObject, config: ApiObject, status: str) -> int:
-    """The API does not report who has set a state; maintenance that was set through it is in the configuration.
+    """Return the flags of a server's state, as far as the API shows them.
+
+    The API does not report who has set a state; maintenance that was set through it is in the configuration.
 
     The API reads HAProxy's decimal flags as hexadecimal. So it reports maintenance for the drain of a server that was
     loaded as `disabled` (12), whose status is then DRAIN, DOWN or NOLB.

@@ -25,7 +25,7 @@ CACHE_TTL_S = 60.0
 FAULT_STATE_CACHE_TTL_S = 10.0
 """How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
 QUIET_CACHE_TTL_S = 900.0
-"""While keepalived has logged no change."""
+"""How long the routers are reused while keepalived has logged no change."""
 UNIT_PROPERTIES = ("LoadState", "ActiveState", "UnitFileState", "MainPID", "ExecStart", "BindsTo")
 LIST_LISTENERS_SCRIPT = 'PATH="$PATH:/usr/sbin:/sbin"; exec ss -ltn'
 READ_SUDO_NOTE = (
@@ -152,7 +152,7 @@ class Keepalived:
         )
 
     def _parse_state(self, properties: dict[str, str]) -> api.ServiceState:
-        """Raises ReadError if it is unknown."""
+        """Return the state of the unit. Raises ReadError if it is unknown, or if the unit does not run keepalived."""
         unit = self._settings.unit
         state = properties.get("ActiveState", "unknown")
         if properties.get("LoadState") != "loaded":
@@ -164,7 +164,10 @@ class Keepalived:
         return SERVICE_STATES[state]
 
     async def _add_details(self, view: api.FailoverStatus, properties: dict[str, str]) -> api.FailoverStatus:
-        """Asks sudo first, because it reports a refused command to root. Raises ReadError."""
+        """Return the view with the virtual routers from the data file, and with what sudo forbids.
+
+        sudo is asked first, because it reports a refused command to root. Raises ReadError.
+        """
         if time.monotonic() > self._allowed_until_s:
             change_problem, read_problem = await api.run_together(
                 self._commands.find_sudo_problem(list(self._change_argvs.values())),

@@ -29,11 +29,11 @@ ADVICE_PATTERN = re.compile(
 ACCESS_PATTERN = re.compile(
     r"accessible|insecure|Permission denied|not permitted|Config files missing|Unable to|Failed to open"
 )
-"""Without root, these may only mean that a file is closed to this user, or that it cannot become a script's user."""
+"""Errors that, without root, may only mean that a file is closed, or that the test cannot become a script's user."""
 
 
 async def verify_configuration(commands: CommandRunner, unit: str) -> api.Verification:
-    """Raises ReadError."""
+    """Check the unit's files, and test keepalived.conf if it may be newer than the process. Raises ReadError."""
     unit_result, (file, argv) = await api.run_together(verify_unit_files(commands, unit), _find_test(commands, unit))
     if unit_result.is_passed is False:
         return unit_result
@@ -43,7 +43,10 @@ async def verify_configuration(commands: CommandRunner, unit: str) -> api.Verifi
 
 
 async def list_test_commands(commands: CommandRunner, unit: str) -> list[SudoCommand]:
-    """None if a user could let it include any file, whose words its errors would quote. Raises ReadError."""
+    """Return the test as a command for a sudo rule.
+
+    There is none if a user could let it include any file, whose words its errors would quote. Raises ReadError.
+    """
     file, argv = await _find_test(commands, unit)
     files = await list_loaded_files(commands, [file], dirname(file))
     if await find_changeable_path(commands, [argv[0], *files], "root"):
@@ -62,7 +65,7 @@ async def _find_test(commands: CommandRunner, unit: str) -> tuple[str, list[str]
 
 
 async def run_test(commands: CommandRunner, argv: list[str]) -> api.Verification:
-    """Uses sudo only if the result depends on it. Raises ReadError."""
+    """Run `keepalived -t`, and return its verdict. sudo is used only if the result depends on it. Raises ReadError."""
     command = f"`{shlex.join(argv)}`"
     result = await commands.run(argv)
     if ACCESS_PATTERN.search(_find_error(result)):

@@ -19,7 +19,7 @@ LAST_SECTION_HEADER = "< Interfaces >"
 MAX_WEIGHT = 253
 ELIGIBLE_VRRP_STATES = ("MASTER", "BACKUP")
 OWNER_PRIORITY = 255
-"""The owner of an address accepts packets whatever `Accept` is."""
+"""The priority of the owner of an address, which accepts packets whatever `Accept` is."""
 FAILURE_PATTERN = re.compile(
     r"^ VRRP (Script|Track process) = (.+)\n(?:  .*\n)*?   (?:Status = BAD|Have quorum = false)", re.MULTILINE
 )
@@ -92,7 +92,7 @@ def _join_items(lines: str, heading: str) -> str:
 
 
 def _list_checks(lines: str, kind: str) -> list[_Check]:
-    """The line of a sync group replaces that of its instance."""
+    """Return the tracked scripts, processes or files. The line of a sync group replaces that of its instance."""
     items = re.findall(
         r"^ +(.+?),? weight (-?\d{1,10})( reverse)?$", _join_items(lines, f"Tracked {kind}"), re.MULTILINE
     )

@@ -20,7 +20,7 @@ RETRY_INTERVAL_S = 60.0
 
 
 class LogWatch:
-    """The log of one unit."""
+    """Follows the log of one unit, and notes whether it has reported a change."""
 
     def __init__(self, commands: CommandRunner, unit: str) -> None:
         self._commands = commands
@@ -43,7 +43,7 @@ class LogWatch:
         self._has_seen_read = False
 
     def start(self) -> None:
-        """Does nothing while it runs, and soon after a failed attempt."""
+        """Begin to follow the log, unless that is running already, or was attempted within RETRY_INTERVAL_S."""
         shell = self._commands.shell
         is_due = (self._task is None or self._task.done()) and time.monotonic() > self._retry_s
         if is_due and isinstance(shell, FollowsOutput):
@@ -63,7 +63,10 @@ class LogWatch:
             self._may_have_changed = True
 
     async def _choose_command(self) -> api.HostCommand | None:
-        """sudo is used only if it allows everything, because it reports a refused command to root. Raises ReadError."""
+        """Return the command that follows the log, or None if this user cannot read it.
+
+        sudo is used only if it allows everything, because it reports a refused command to root. Raises ReadError.
+        """
         commands = self._commands
         needs_root = not (await commands.run(self._argv)).stdout
         if needs_root and (not commands.uses_sudo or needs_password(ANY_PROGRAM, (await read_rules(commands)).stdout)):

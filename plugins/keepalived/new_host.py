@@ -55,7 +55,7 @@ class _Host:
         """The runner for its files, which reads as root if sudo allows that."""
 
     async def read(self, unit: str) -> None:
-        """A missing configuration is an empty one. Raises Refused or ShellError."""
+        """Read the addresses and the configuration. A missing one counts as empty. Raises Refused or ShellError."""
         self.ips = {address.ip for address in await self.commands.read_fact(InterfaceAddresses())}
         is_root = self.commands.uses_sudo and await self.commands.is_allowed_by_sudo(["env"])
         shell = api.ReadingShell(self.commands.shell, as_root=is_root)
@@ -75,7 +75,7 @@ class _Host:
 
 
 async def compare_hosts(source_name: str, new: api.NewBalancer, unit: str, *, sudo: bool) -> api.Preparation:
-    """Raises Refused or ShellError."""
+    """Return what the new host and its peers lack, and how to prepare them. Raises Refused or ShellError."""
     host = _Host(new.name, new.shell, sudo=sudo)
     peers = [_Host(name, shell, sudo=sudo) for name, shell in new.peer_shells.items()]
     await api.run_together(*(each.read(unit) for each in (host, *peers)))
@@ -168,7 +168,10 @@ async def _list_own_edits(host: _Host, source: _Host, peers: Sequence[_Host], ol
 
 
 def _replace_condition(old_id: str, new_id: str) -> str:
-    """Raises Refused, because sed would take other characters for commands."""
+    """Return the command of sed that gives the conditions `@old_id` the new name.
+
+    Raises Refused for a name with unusual characters, which sed would take for commands.
+    """
     if not re.fullmatch(r"[\w.-]+", old_id + new_id):
         raise api.Refused(f"the conditions for @{api.clean(old_id)} cannot be changed to @{api.clean(new_id)}")
     return rf"s/(@\^?){_match_word(old_id)}(\s)/\1{new_id}\2/g"

@@ -13,19 +13,22 @@ PACKAGE_FOLDERS = ("/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/")
 
 
 class ScriptComparison(api.Immutable, kw_only=True):
-    """The result for one new host."""
+    """What a new host lacks for the scripts of its peer."""
 
     missing_files: list[str]
     missing_programs: list[str]
-    """They belong to packages, so a copy may not work."""
+    """The missing programs. They belong to packages, so a copy may not work."""
     closed_paths: list[str]
-    """This user cannot see whether they exist."""
+    """The paths of which this user cannot see whether they exist."""
     notes: list[str]
     """What was not checked."""
 
 
 async def compare_scripts(source: CommandRunner, config_files: Sequence[str], new: CommandRunner) -> ScriptComparison:
-    """Every path in a command counts, because its first word may be only a shell. Raises ReadError."""
+    """Return what the scripts in these files need, and the new host lacks.
+
+    Every path in a command counts, because its first word may be only a shell. Raises ReadError.
+    """
     output = await source.read(["sh", "-c", LIST_SCRIPTS_SCRIPT, "sh", *config_files])
 
     def list_values(kind: str) -> list[str]:

@@ -24,7 +24,7 @@ lazy from plugins.linux.request_path import read_application_start, read_request
 from .metrics import HOST_METRICS_COMMAND, CpuTime, HostMetrics, RootDisk
 
 MIN_SAMPLE_INTERVAL_S = 2.0
-"""Over a shorter interval, a single short task looks like a busy host."""
+"""The shortest time over which CPU use is measured. In a shorter one, a single short task looks like a busy host."""
 
 
 class Linux:
@@ -47,7 +47,10 @@ class Linux:
         self._disk_meters = {line.name: DataDiskMeter(line) for line in context.lines if "member" in line.roles}
 
     async def look(self, node: str, shell: api.Shell) -> api.HostView:
-        """A disk that cannot be read is left out, and does not hide the rest."""
+        """Return the size and the load of a host.
+
+        A disk that cannot be read is left out, and does not hide the rest.
+        """
         commands = CommandRunner(shell, self._deadline_s)
         try:
             view, (disk_bytes, used_bytes), data_disk = await api.run_together(
@@ -68,7 +71,7 @@ class Linux:
         return await read_application_start(self._context, node, ports, services)
 
     async def _read_metrics(self, commands: CommandRunner, node: str) -> api.HostView:
-        """Without the extra seconds of a CommandRunner. Raises ReadError."""
+        """Return the metrics within the deadline, without the extra seconds of a CommandRunner. Raises ReadError."""
         try:
             async with asyncio.timeout(self._deadline_s):
                 view, cpu_time = await commands.read_fact(HostMetrics(node))

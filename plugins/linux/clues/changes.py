@@ -14,7 +14,7 @@ class Change(Immutable):
     source: str
     name: str
     text: str
-    """Follows the name: `was removed`."""
+    """The words that follow the name, such as `was removed`."""
 
 
 def group_changes(changes: Iterable[Change], max_gap_s: float) -> list[list[Change]]:

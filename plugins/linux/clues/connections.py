@@ -18,11 +18,11 @@ class Pool(Immutable):
 
     name: str
     sockets: tuple[str, ...]
-    """Ports and paths."""
+    """The ports and paths on which it listens."""
     limit: int | None
     has_all_workers: bool
     is_reported_busy: bool
-    """The status text of the unit says that no worker is idle."""
+    """Whether the status text of the unit says that no worker is idle."""
 
 
 def list_connection_clues(report: Report, units: Sequence[Unit]) -> Iterator[Clue]:
@@ -46,7 +46,10 @@ def _parse_queues(report: Report, sample: str) -> Counter[str]:
 
 
 def _list_queue_clues(report: Report, unit: Unit, queues: Mapping[str, int]) -> Iterator[Clue]:
-    """A queue alone does not prove that all workers are busy: the program may still be starting more."""
+    """Yield the clues about a unit's busy workers and waiting connections.
+
+    A queue alone does not prove that all workers are busy: the program may still be starting more.
+    """
     pools = [_parse_apache_pool(report, unit)] if unit.name in APACHE_UNITS else _parse_php_pools(report, unit)
     rows = report.find_rows(
         "listeners-after", rf"tcp +LISTEN +\d+ +\d+ +(\S+) .*cgroup:\S*{re.escape(unit.group)}(?: .*)?"
@@ -76,7 +79,7 @@ def _describe_busy_pool(pool: Pool, waiting: int) -> str:
 
 
 def _parse_php_settings(report: Report, unit: Unit) -> dict[str, dict[str, str]]:
-    """By pool. Each version of PHP has its own unit and folder."""
+    """Return the settings of a PHP-FPM unit, by pool. Each version of PHP has its own unit and folder."""
     folder = "/etc/php-fpm.d/"
     if debian := re.fullmatch(r"php([\d.]+)-fpm", unit.name):
         folder = f"/etc/php/{debian[1]}/"
@@ -108,7 +111,10 @@ def _parse_php_pools(report: Report, unit: Unit) -> list[Pool]:
 
 
 def _parse_apache_pool(report: Report, unit: Unit) -> Pool:
-    """A worker is a process or a thread. RHEL sets no limit in its files, but has a status text in percent."""
+    """Return the workers of Apache as one pool.
+
+    A worker is a process or a thread. RHEL sets no limit in its files, but has a status text in percent.
+    """
     prefix = rf"(?i)/etc/{unit.name}/[^:]+:\s*"
     sockets = tuple(
         _normalize_socket(row[0]) for row in report.find_rows("worker-settings", rf"{prefix}Listen\s+(\S+).*")
@@ -121,7 +127,10 @@ def _parse_apache_pool(report: Report, unit: Unit) -> Pool:
 
 
 def _list_silent_peers(report: Report, units: Sequence[Unit]) -> Iterator[Clue]:
-    """A connection counts as the node's own unless `ss` shows that it belongs to another unit."""
+    """Yield a clue for each peer that does not answer connections.
+
+    A connection counts as the node's own unless `ss` shows that it belongs to another unit.
+    """
     own_groups = tuple(unit.group for unit in units)
     own: Counter[str] = Counter()
     others: Counter[str] = Counter()

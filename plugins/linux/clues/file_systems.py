@@ -9,14 +9,14 @@ from plugins.linux.clues.report import NUMBER, Report, format_size
 MAX_FREE_SHARE = 0.02
 MAX_FREE_BYTES = 200 * 2**20
 MAX_FREE_INODES = 1000
-"""The share alone is not enough: 2% of a large disk last for a long time."""
+"""The absolute limits beside the share, which alone is not enough: 2% of a large disk last for a long time."""
 WRITTEN_PATHS = ("/tmp", "/var/log", "/var/lib/mongodb", "/var/lib/mongo", "/var/lib/nginx", "/var/lib/php/sessions")
 UNUSED_PATHS = ("/boot", "/efi", "/run/user")
-"""No service writes there."""
+"""The paths to which no service writes."""
 
 
 def list_file_system_clues(report: Report) -> Iterator[Clue]:
-    """A file system with several mount points is named by the shortest one."""
+    """Yield the clues about file systems. One with several mount points is named by the shortest one."""
     mounts = sorted(report.find_rows("mounts", r"(\S+) (r[ow]) (r[ow]) (/.*)"), key=lambda row: len(row[3]))
     declared = {path: mode for mode, path in report.find_rows("fstab", "(r[ow]) (.+)")}
     written = {_find_mount(path, [row[3] for row in mounts]) for path in (*WRITTEN_PATHS, report.node.data_path)}

@@ -33,12 +33,15 @@ def list_file_clues(report: Report) -> Iterator[Clue]:
 
 
 def _is_loaded_at_start(change: Change) -> bool:
-    """The files of the system, such as firewall rules, work without a restart of the node."""
+    """Whether a changed file needs a restart of the node. Those of the system, such as firewall rules, do not."""
     return not any(fnmatchcase(change.name, f"{pattern}*") for pattern in COMMON_PATHS)
 
 
 def _parse_changes(report: Report, section: str) -> Iterator[Change]:
-    """A folder of configuration stands for a removed file, unless a file in it explains the change."""
+    """Yield the recent changes in a section of the report.
+
+    A folder of configuration stands for a removed file, unless a file in it explains the change.
+    """
     rows = report.find_rows(section, ROW_PATTERN)
     newest_by_folder = {
         str(folder): float(row[0]) for row in reversed(rows) for folder in PurePosixPath(row[-1]).parents

@@ -32,11 +32,11 @@ from plugins.linux.clues.units import parse_units
 SCRIPT = load_script(__file__, "report.sh")
 DEADLINE_S = 10.0
 MAX_OUTPUT_BYTES = 1536 * 1024
-"""More than all sections together, each of which the script limits."""
+"""The limit for the whole report: more than all sections together, each of which the script limits."""
 
 
 async def read_report(context: Context, node: str, period_s: float, paths: Sequence[str]) -> Report:
-    """Raises ReadError."""
+    """Run report.sh on the host of a node, and return its output by section. Raises ReadError."""
     line = next((line for line in context.lines if line.name == node), None)
     if line is None or context.shells is None or node not in context.hosts:
         raise ReadError(f"{node} has no shell: set `ssh` of the node")
@@ -70,7 +70,10 @@ async def read_report(context: Context, node: str, period_s: float, paths: Seque
 
 
 def list_clues(report: Report) -> list[Clue]:
-    """Those of the node's own programs first; then ends before resources before changes, each the newest first."""
+    """Return all clues in a report, those of the node's own programs first.
+
+    Then ends come before resources, and those before changes, each with the newest first.
+    """
     units = parse_units(report)
     own_units = [unit for unit in units if unit.is_main and unit.group]
     clues = [
@@ -90,5 +93,5 @@ def _rank(clue: Clue) -> tuple[bool, int, float]:
 
 
 def _join_paths(paths: Iterable[str]) -> str:
-    """Only absolute paths, because `find` could take anything else for an action."""
+    """Return the absolute paths, one on each line. `find` could take anything else for an action."""
     return "\n".join(path for path in paths if path.startswith("/") and "\n" not in path)

@@ -10,7 +10,7 @@ from plugins.linux.clues.report import NUMBER, Report, format_size
 from plugins.linux.clues.units import Unit, parse_processes
 
 FULL_SHARE = 0.9
-"""Use moves up and down just below a limit, because each failed request frees something."""
+"""From this share on, a limit counts as reached. Use moves just below it, as each failed request frees something."""
 MIN_AVAILABLE_MEMORY_SHARE = 0.04
 BUSY_CPU_SHARE = 0.8
 DOMINANT_SHARE = 0.5
@@ -52,7 +52,10 @@ def _describe_use(used: int | None, limit: int | None, noun: str) -> str:
 
 
 def _describe_group_memory(report: Report, group: str) -> str:
-    """Without cached files: they fill every limit, and are freed when a program needs the memory."""
+    """Describe a control group whose memory is near its limit; return an empty text for any other.
+
+    Cached files do not count: they fill every limit, and are freed when a program needs the memory.
+    """
     counters = ("anon", "total_rss"), ("shmem", "total_shmem")
     used = sum(report.find_group_number(group, f"memory.stat:(?:{'|'.join(names)})") or 0 for names in counters)
     limit = report.find_group_number(group, "memory.(?:max|limit_in_bytes):")
@@ -75,7 +78,10 @@ def _describe_host_memory(report: Report) -> str:
 
 
 def _describe_open_files(report: Report, unit: Unit) -> str:
-    """Before Linux 6.2, only the TCP connections of a unit with one process can be counted."""
+    """Describe a unit with a process near its limit of open files; return an empty text for any other.
+
+    Before Linux 6.2, only the TCP connections of a unit with one process can be counted.
+    """
     counts = dict(report.find_pairs("open-files", rf"/proc/(\d+)/fd {NUMBER}"))
     limits = dict(report.find_pairs("file-limits", rf"/proc/(\d+)/limits:Max open files +{NUMBER}"))
     sockets = report.find_rows("connections", rf"sockets {NUMBER} \S*{re.escape(unit.group)}")
@@ -106,7 +112,10 @@ def _describe_throttling(report: Report, group: str) -> str:
 
 
 def _describe_busy_host(report: Report, units: Sequence[Unit]) -> str:
-    """Only the host's own processes count: in a container, the load and /proc/stat include its neighbours."""
+    """Describe another program that keeps the host's CPUs busy; return an empty text if none does.
+
+    Only the host's own processes count: in a container, the load and /proc/stat include its neighbours.
+    """
     times = [
         float(row[0]) for sample in ("before", "after") for row in report.find_rows(f"uptime-{sample}", f"{SECONDS} .*")
     ]
