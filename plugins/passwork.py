@@ -101,7 +101,7 @@ class Passwork(HttpHealthCheck):
 
 
 def require_healthy(response: Response, secrets: Collection[str] = ()) -> None:
-    """Raises RequestError if the answer reports a problem."""
+    """Raise RequestError if the answer reports a problem."""
     if response.status in AUTH_FAILURE_STATUSES:
         text = f"the token was refused, or access is denied (HTTP {response.status})"
         reason = api.Reason(text, api.ReasonCode.TOKEN_REFUSED, fix=FORBIDDEN_FIX if response.status == 403 else "")

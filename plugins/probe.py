@@ -19,7 +19,7 @@ from plugins._shared.http.settings import LOOPBACK_HOSTS, EndpointSettings, Requ
 from plugins.http import USER_AGENT, CheckSettings, HealthCheckClient, mask_secrets, parse_statuses
 
 REFERRER = {"Referer": COUNTED_PROBE_AGENT}
-"""In an access log, this tells a probe from the console's health check, which has the same user agent."""
+"""The header that tells a probe from the console's health check in an access log. Both have the same user agent."""
 FINAL_STATUSES = range(200, 600)
 SUCCESS_STATUSES = range(200, 300)
 REDIRECT_STATUSES = range(300, 400)
@@ -27,11 +27,14 @@ DEFAULT_STATUSES = range(200, 400)
 REFUSAL_STATUSES = range(400, 500)
 PORT_BY_SCHEME = {"http": 80, "https": 443}
 HANDSHAKE_TIMEOUT_S = 2.0
-"""Two handshakes in a row must leave time for the reads of the same test."""
+"""The time limit of one handshake. Two in a row must leave time for the reads of the same test."""
 TITLE_PATTERN = re.compile(rb"<title>([^<]{1,300})</title>", re.IGNORECASE)
 HEADER_NAME_PATTERN = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+")
 OWN_HEADERS = ("accept-encoding", "connection", "content-length", "host", "transfer-encoding", "user-agent")
-"""They belong to the connection. The user agent keeps probes from being counted as clients."""
+"""The headers that a probe cannot set.
+
+They belong to the connection, and the user agent keeps probes from being counted as clients.
+"""
 CERTIFICATE_EXPIRED_CODE = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
 UNKNOWN_AUTHORITY_CODES = (2, 18, 19, 20, 21)
@@ -56,7 +59,7 @@ class URLProbe:
         """A text that the body must contain; empty: the body is not read."""
         method: Literal["GET", "POST"] = "GET"
         body: str = ""
-        """For POST."""
+        """The body of a POST request."""
         headers: dict[str, str] = msgspec.field(default_factory=dict)
         secret_headers: dict[str, Secret] = msgspec.field(default_factory=dict)
 
@@ -77,7 +80,7 @@ class URLProbe:
         )
         self._client = HealthCheckClient(check_settings, context.tunnel)
         self._url = url._replace(netloc=settings.host or url.netloc).geturl()
-        """As the server sees it."""
+        """The URL as the server sees it."""
         self._tunnel = context.tunnel
         self._certificate_name = settings.host or self._host
         self._has_ca_file = bool(settings.ca_file)
@@ -90,7 +93,7 @@ class URLProbe:
         self._headers = _collect_headers(settings)
         values = [secret.reveal() for secret in settings.secret_headers.values()]
         self._secrets = [*values, *(value.rpartition(" ")[2] for value in values)]
-        """An error page may repeat only the token of `Bearer TOKEN`."""
+        """The texts to mask, also the last word of each: an error page may repeat only the token of `Bearer TOKEN`."""
 
     def get_port(self) -> int:
         return self._port

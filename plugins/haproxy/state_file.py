@@ -223,7 +223,10 @@ class StateFiles:
             self.mark_outdated()
 
     def _is_same_server(self, backend: str, server: str, entry: api.PoolMember) -> bool:
-        """By its address, or by its name if no line of haproxy.cfg has that address."""
+        """Whether a line of the file is for the server of this entry.
+
+        The address decides, or the name if no line of haproxy.cfg has that address.
+        """
         if backend != entry.backend or backend not in self.config:
             return False
         host, port = api.split(entry.address)

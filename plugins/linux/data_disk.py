@@ -16,7 +16,7 @@ from plugins._shared.mongod_options import DEFAULT_PORT, find_path_option
 USAGE_TIMEOUT_S = 2.0
 PATH_MAX_AGE_S = 900.0
 SEARCH_RETRY_S = 60.0
-"""While the directory is unknown or cannot be measured."""
+"""The time between two searches while the directory is unknown or cannot be measured."""
 USAGE_SCRIPT = load_script(__file__, "disk_usage.sh")
 USAGE_PATTERN = re.compile(r"^usage((?: \d{1,20}){6})$", re.MULTILINE)
 
@@ -34,7 +34,7 @@ class DiskUsage(Fact[api.DataDiskUsage | None]):
 
 
 class DataDiskMeter:
-    """For one member."""
+    """Measures the data disk of one member, and finds its data directory if the cluster file names none."""
 
     def __init__(self, node: api.NodeLine) -> None:
         self._node = node
@@ -43,7 +43,7 @@ class DataDiskMeter:
         self._is_measured = False
 
     async def measure(self, commands: CommandRunner, timeout_s: float) -> api.DataDiskUsage | None:
-        """None if the directory is unknown, or cannot be read in time."""
+        """Return the usage of the disk, or None if the directory is unknown, or cannot be read in time."""
         usage = None
         with suppress(ReadError, TimeoutError):
             async with asyncio.timeout(timeout_s):
@@ -54,7 +54,10 @@ class DataDiskMeter:
         return usage
 
     async def _search_path(self, commands: CommandRunner) -> None:
-        """Only for a unit: the mongod.conf of the host says nothing about a container."""
+        """Find the data directory in mongod's options, if that is due.
+
+        This is done only for a unit: the mongod.conf of the host says nothing about a container.
+        """
         max_age_s = PATH_MAX_AGE_S if self._is_measured else SEARCH_RETRY_S
         if self._node.data_path or not self._node.service_units or time.monotonic() - self._searched_s < max_age_s:
             return

@@ -20,15 +20,21 @@ COMMAND_TIMEOUT_S = 5.0
 VERSION_PATTERN = "[0-9]+[.][0-9.]+"
 DIGEST_PATTERN = re.compile(r"([0-9a-f]{64}) ")
 SAFE_PATH_PATTERN = re.compile(r"/[\w./@+-]*")
-"""Other characters would need quoting in sudo rules."""
+"""The paths that are accepted. Other characters would need quoting in sudo rules."""
 MAX_TASK_LOG_AGE_MINUTES = 24 * 60
 DIGEST_HMAC_KEY = secrets.token_bytes(32)
-"""Never stored: with a plain digest in a recording, a weak password in a file could be guessed."""
+"""The key that disguises the digests of files.
+
+It is never stored: with a plain digest in a recording, a weak password in a file could be guessed.
+"""
 KEY_MARK_LENGTH = 5
-"""20 bits miss one change of a million, and are too few to reveal an encryption key. Other files get no mark."""
+"""The hex digits in the mark of a key file.
+
+Its 20 bits miss one change of a million, and are too few to reveal an encryption key. Other files get no mark.
+"""
 DENIED_MESSAGE = "Permission denied"
 MISSING_MESSAGE = "No such file"
-"""In the C locale; the exit status is the same for both."""
+"""Both messages are those of the C locale. The exit status does not tell them apart."""
 
 
 class MissingFileError(ReadError):
@@ -81,7 +87,10 @@ class LinuxInstallation:
         return [directory, *(posixpath.join(directory, path) for _, path in self._files)]
 
     def replace_host_command(self, old_host: str, new_host: str) -> str:
-        """A host follows the login, which ends at the `@`, and precedes the database and the options."""
+        """Return the `sed` command that replaces a host in the connection strings.
+
+        A host follows the login, which ends at the `@`, and precedes the database and the options.
+        """
         old = old_host.replace(".", r"\.")
         edits = (
             r"s%mongodb://([^/[:space:],;<|]*@)?%&\n%g",  # marks where the hosts begin
@@ -131,7 +140,10 @@ class LinuxInstallation:
         return None
 
     async def _read(self, argv: list[str]) -> str:
-        """Uses sudo only if it is needed and allowed: it reports a refused command to root. Raises ReadError."""
+        """Return the output of a command.
+
+        sudo is used only if it is needed and allowed: it reports a refused command to root. Raises ReadError.
+        """
         result = await self._run_in_c_locale(argv)
         if DENIED_MESSAGE in result.stderr and self._settings.sudo:
             result = await self._run_with_sudo(argv)

@@ -29,7 +29,7 @@ class CpuTime(api.Immutable):
 
 
 class HostMetrics(Fact[tuple[api.HostView, CpuTime | None]]):
-    """What the kernel has in its memory, so no disk can delay it."""
+    """The size, load and CPU time of a host. The kernel has them in its memory, so no disk can delay the read."""
 
     node: str
 

@@ -11,13 +11,19 @@ from plugins._shared.host.services import DEADLINE_S, Service, has_running_conta
 from plugins._shared.mongod_options import DEFAULT_PORT
 
 AGE_SCRIPT = """started=$(TZ=UTC "$@" | tr -d '"') && [ -n "$started" ] && date -d "$started" +%s && date +%s.%N"""
-"""Its arguments print a time. Both results are from the host's clock, which may differ from that of the console."""
+"""Prints the time that its arguments print, and the present time.
+
+Both are from the host's clock, which may differ from that of the console.
+"""
 
 
 async def read_request_path(
     context: api.Context, node: str, ports: Collection[int], named: Sequence[NamedService]
 ) -> RequestPath:
-    """`named` are the units or containers in `service` of this node. Raises ShellError."""
+    """Return the services through which a server's requests pass.
+
+    `named` are the units or containers in `service` of this node. Raises ShellError.
+    """
     trace, _ = await _trace(context, node, ports, named)
     return RequestPath(
         proxies=_describe(trace, trace.proxies),
@@ -31,9 +37,10 @@ async def read_request_path(
 async def read_application_start(
     context: api.Context, node: str, ports: Collection[int], named: Sequence[NamedService]
 ) -> api.ApplicationStart:
-    """Of the applications in `service`, or else of all that is in it, or else of those that are found.
+    """Return the earliest start of the units or containers that run a server's application.
 
-    Raises Refused or ShellError.
+    These are the applications in `service`, or else all that is in it, or else those that are found. Raises Refused or
+    ShellError.
     """
     trace, engine = await _trace(context, node, ports, named)
     found = [(service.plugin, service.name) for service in trace.applications]
@@ -82,7 +89,10 @@ async def _trace(
 
 
 async def _may_ask_engine_as_root(commands: CommandRunner, engine: str) -> bool:
-    """No printed rule allows that, because it includes `exec`. An account that may run every command needs none."""
+    """Whether sudo lets this user ask the container engine.
+
+    No printed rule allows that, because it includes `exec`. An account that may run every command needs none.
+    """
     return commands.uses_sudo and await commands.is_allowed_by_sudo(["env", "LC_ALL=C", engine, "ps", "--quiet"])
 
 

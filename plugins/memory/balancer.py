@@ -112,7 +112,7 @@ class MemoryBalancer(MemoryPort):
 
     @property
     def _state(self) -> Balancer:
-        """A reload replaces it."""
+        """The present state of this load balancer. It is not kept, because a reload replaces it."""
         return self.world.balancers[self.name]
 
     def _change(self, command: str, backend: str, server: str, apply: Callable[[Balancer], None]) -> None:

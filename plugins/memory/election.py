@@ -22,7 +22,7 @@ class VrrpElection:
     )
     stopped_hosts: set[str] = field(default_factory=set)
     is_partitioned: bool = False
-    """The hosts do not receive each other's announcements."""
+    """Whether the hosts do not receive each other's announcements."""
     master_host: str = "lb1"
     replies: dict[tuple[str, str], ProbeReply] = field(default_factory=dict)
     """What a client gets instead of a success, by load balancer and the address at which it is reached."""

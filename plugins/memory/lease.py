@@ -20,7 +20,7 @@ class LeaseStore:
     priority_holds: dict[str, api.PriorityHold] = field(default_factory=dict)
     approvals: dict[str, api.Approval] = field(default_factory=dict)
     documents: dict[str, tuple[api.SharedDocument, datetime]] = field(default_factory=dict)
-    """Each with the time of its last write."""
+    """The shared documents by key, each with the time of its last write."""
     refusal_reason: str = ""
     """The error for all requests, although there is a Primary; empty: none."""
     drops_responses: bool = False

@@ -38,14 +38,14 @@ RENEWED_CERTIFICATE = api.CertificateInfo(
 
 @dataclass(slots=True)
 class MemberFiles:
-    """At first, the member has a new certificate that it has not loaded yet."""
+    """The files of one member. At first, it has a new certificate that it has not loaded yet."""
 
     version: str = "memory"
     data_directory: api.DataDirectoryInfo = DEFAULT_DATA_DIRECTORY
     is_data_directory_empty: bool = False
-    """Its next start begins an initial sync."""
+    """Whether its data directory is empty, so that its next start begins an initial sync."""
     oplog: api.OplogInfo = DEFAULT_OPLOG
     cache: api.CacheFacts | None = None
-    """None: its size plugin sets the cache."""
+    """Its cache, or None if its size plugin sets the cache."""
     disk: api.DiskFacts = DEFAULT_DISK
     certificate: api.CertificateInfo = RENEWED_CERTIFICATE

@@ -12,7 +12,7 @@ USUAL_KERNELS = Kernels(running="6.12.0", next="6.12.0")
 
 
 class MemoryBoot:
-    """For the service and the host of one node."""
+    """Simulates the checks of the next boot, for the service and the host of one node."""
 
     def __init__(self, world: World, node: str) -> None:
         self._world = world
@@ -28,7 +28,7 @@ class MemoryBoot:
         return [DATA_PATH]
 
     async def replace_writing_test(self) -> None:
-        """No test writes."""
+        """Return None, because no simulated test writes."""
 
     async def find_restart_reason(self) -> str:
         return ""
@@ -42,7 +42,7 @@ class MemoryBoot:
         return api.Verification(True, "no device is missing")
 
     async def find_security_fault(self) -> None:
-        """It has no policy."""
+        """Return None, because a simulated host has no security policy."""
 
     async def read_kernels(self) -> Kernels:
         return self._world.kernels_by_node.get(self._node, USUAL_KERNELS)

@@ -168,7 +168,7 @@ def find_reconfig_error(current: Sequence[MemberConfig], target: Sequence[Member
 
 
 def _count_voters(members: Sequence[MemberConfig]) -> tuple[int, int]:
-    """(voters with data, all voters)."""
+    """Return the number of voters with data, and that of all voters."""
     voters = [member for member in members if member.votes and not member.newly_added]
     return sum(not member.arbiter for member in voters), len(voters)
 

@@ -24,7 +24,7 @@ SERVER_OPTIONS = "check inter 500ms fall 2 rise 2"
 DISABLED_MARK = " # disabled by Watchkeeper"
 
 BackendServerKey = tuple[str, str]
-"""(backend, server)."""
+"""The names of a backend and of a server."""
 INITIAL_LINES = {
     (backend, server): f"server {server} {server}:8080 {SERVER_OPTIONS} weight 100"
     for backend in STICKY_BY_BACKEND
@@ -53,7 +53,7 @@ class Balancer:
     refusal_reason_by_backend: dict[str, str] = field(default_factory=dict)
     """Why a backend accepts no changes of servers and weights."""
     supports_only_maint: bool = False
-    """It supports only maintenance: no drain, no health checks, no counters for sessions and requests."""
+    """Whether it supports only maintenance: no drain, no health checks, no counters for sessions and requests."""
     config_lines: dict[BackendServerKey, str] = field(default_factory=INITIAL_LINES.copy)
     """The lines in its configuration, which apply after a reload."""
     config_read_only_reason: str = ""
@@ -104,7 +104,7 @@ class World(ReplicaSetState):
     """Nodes whose host does not answer when it is read."""
     unstartable_nodes: set[str] = field(default_factory=set)
     damaged_members: set[str] = field(default_factory=set)
-    """They exit at each start, until their data is moved aside."""
+    """Members that exit at each start, until their data is moved aside."""
     restarting_nodes: set[str] = field(default_factory=set)
     """Stopped nodes that their service manager keeps trying to start, until it gets a command."""
     node_by_service: dict[str, str] = field(default_factory=dict)
@@ -116,7 +116,7 @@ class World(ReplicaSetState):
     kernels_by_node: dict[str, Kernels] = field(default_factory=dict)
     nodes_with_closed_folder: set[str] = field(default_factory=set)
     nodes_with_manual_mount: set[str] = field(default_factory=set)
-    """Their data would not be mounted at the next boot."""
+    """Nodes whose data would not be mounted at the next boot."""
     service_start_stop_delay_s: float = 0.0
     """Seconds for a service to start or stop."""
     sizes: dict[str, Size] = field(default_factory=dict)
@@ -126,17 +126,17 @@ class World(ReplicaSetState):
     used_memory_bytes: int = 2**30
     lease_store: LeaseStore = field(default_factory=LeaseStore)
     written_collections: set[str] = field(default_factory=set)
-    """Those to which a background task keeps writing."""
+    """The collections to which a background task keeps writing."""
     command_log: list[str] = field(default_factory=list)
     """All requested changes, in order."""
     log_entries: dict[str, list[LogEntry]] = field(default_factory=dict)
-    """By node, in the order in which they were written."""
+    """The log of each node, in the order in which it was written."""
     log_problems: dict[str, str] = field(default_factory=dict)
     """Why the logs of a node cannot be read."""
     log_reads: list[str] = field(default_factory=list)
     """The nodes whose logs were requested, in order."""
     clues: dict[str, list[Clue]] = field(default_factory=dict)
-    """By node."""
+    """The clues of each node."""
 
     def set_sessions(self, server: str, count: int) -> None:
         """Set the sessions of a server in each backend of each load balancer."""

@@ -21,7 +21,7 @@ from .upstreams import DEFAULT_PORT
 
 Address = tuple[str, int | None]
 INLINE_PREFIXES = ("data:", "engine:", "store:")
-"""Such a value names no file."""
+"""The beginnings of a value that names no file."""
 
 
 class _Listen(api.Immutable):
@@ -32,7 +32,7 @@ class _Listen(api.Immutable):
 async def read_offered_certificates(
     reader: CertificateReader, texts: Mapping[str, str], names: Sequence[str]
 ) -> list[api.OfferedCertificate]:
-    """Raises Refused."""
+    """Return the certificates that each address with TLS would offer for these host names. Raises Refused."""
     offered = []
     for address, listens in _find_tls_addresses(texts).items():
         default = next((each for each in listens if {"default_server", "default"} & set(each.options)), listens[0])
@@ -71,14 +71,20 @@ async def _read_certificates(
 
 
 def _select_key(keys: Sequence[PublicKey], certificate: x509.Certificate) -> PublicKey:
-    """The one that fits; else one that is unknown, because it may fit; else the first, which shows the mismatch."""
+    """Return the key that fits a certificate.
+
+    If none does, it is one that is unknown, because that may fit; or else the first, which shows the mismatch.
+    """
     fitting = [key for key in keys if key.der and load_der_public_key(key.der) == certificate.public_key()]
     unknown = [key for key in keys if not key.der]
     return (fitting or unknown or keys)[0]
 
 
 def _find_tls_addresses(texts: Mapping[str, str]) -> dict[Address, list[_Listen]]:
-    """`ssl` in one `listen` applies to all servers of that address."""
+    """Return the `listen` lines of each address with TLS.
+
+    `ssl` in one `listen` applies to all servers of that address.
+    """
     listens = defaultdict[Address, list[_Listen]](list)
     for server in (block for block in list_blocks(texts) if block.name == "server"):
         for address, *options in server.find_arguments("listen"):
@@ -93,7 +99,10 @@ def _find_tls_addresses(texts: Mapping[str, str]) -> dict[Address, list[_Listen]
 
 
 def _select_server(servers: Sequence[Block], name: str) -> Block | None:
-    """None for the default. A client that connects to an IP address sends no name."""
+    """Return the server for a host name, or None for the default.
+
+    A client that connects to an IP address sends no name.
+    """
     if api.is_ip(name):
         return None
     written = [(word, server) for server in servers for words in server.find_arguments("server_name") for word in words]

@@ -32,7 +32,7 @@ from plugins._shared.web_servers.nginx_statements import ParseError, check_synta
 from .upstreams import DEFAULT_PORT, HTTPS_PORT, ServerLine, Upstream, explain_managed_file, parse_upstreams
 
 EXACT_SERVER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
-"""Not `_`, a wildcard, a regular expression or a variable."""
+"""A plain host name: not `_`, a wildcard, a regular expression or a variable."""
 DEFAULT_PID_FILE = "/run/nginx.pid"
 TLS_SCHEMES = ("https", "grpcs", "suwsgi")
 REQUESTED_NAME_VARIABLES = frozenset({"$host", "$http_host", "$server_name"})
@@ -160,7 +160,10 @@ def _read_servers(upstreams: Mapping[str, Upstream], passes: Sequence[Pass]) -> 
 
 
 def _make_check(scheme: str, block: Block) -> WrittenCheck:
-    """nginx has no health check, so this is how it sends requests: with TLS or without, and for which name."""
+    """Return a check that asks as nginx sends requests: with TLS or without, and for which name.
+
+    nginx has no health check of its own that could be copied.
+    """
     tls = scheme in TLS_SCHEMES or block.find_value("proxy_ssl") == "on"
     names = [words[-1] for words in block.find_arguments("proxy_set_header") if words[0].lower() == "host"]
     if tls:
@@ -201,7 +204,7 @@ def _describe_direct_passes(upstreams: Container[str], passes: Sequence[Pass]) -
 
 
 def _list_skipped(blocks: Sequence[Block]) -> Iterator[str]:
-    """Servers that are in a state file, and health checks."""
+    """Yield a note for each `state` file and each `health_check`, which are not read."""
     for block in blocks:
         for name, *arguments in block.directives:
             if name == "state" and len(arguments) == 1 and block.name == "upstream":

@@ -15,7 +15,7 @@ DUMP_FILE_HEADER_PREFIX = "# configuration file "
 
 
 async def run_dump(commands: CommandRunner, argv: Sequence[str], *, privileged: bool) -> api.Completed:
-    """Private keys stay on the host. Raises ReadError."""
+    """Run `nginx -T`, and return its result. Private keys stay on the host. Raises ReadError."""
     with override_output_limit(api.CONFIG_LIMIT_BYTES):
         return await commands.with_masked_keys().run(argv, privileged=privileged)
 

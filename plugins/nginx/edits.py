@@ -16,7 +16,7 @@ PARAMETER_BY_ADMIN_STATE: Mapping[Admin, str] = {Admin.READY: "", Admin.DRAIN: "
 
 
 def require_valid_name(name: str) -> str:
-    """The name itself. Raises Refused for an invalid one."""
+    """Return the name unchanged. Raises Refused for an invalid one."""
     if not NAME_PATTERN.fullmatch(name):
         raise Refused(
             f"{name!r} is not a valid server or upstream name: only letters, digits, '_', '.', ':' and '-' are allowed"
@@ -36,7 +36,7 @@ def format_server_line(address: str, weight: int, options: str) -> str:
 
 
 def require_valid_weight(weight: int) -> int:
-    """The weight itself. Raises Refused for an invalid one."""
+    """Return the weight unchanged. Raises Refused for an invalid one."""
     if weight == 0:
         raise Refused("nginx has no weight 0: use `maint` to stop new clients")
     if not 0 < weight <= MAX_WEIGHT:

@@ -9,12 +9,12 @@ from plugins._shared.host.output import describe_failure
 FILE_FIX = "correct or restore the file"
 KEY_MISMATCH_PATTERN = re.compile(r'SSL_CTX_use_PrivateKey\w*\("(/.*)"\) failed .*key values mismatch')
 OPENSSL_ERRORS_PATTERN = re.compile(r"\w+\(\) failed \(SSL: error:\w+:[^:]*:[^:]*:([^:)]+?)(?: error:|[:)]).*")
-"""Each error has a number, a library, a function and a reason. The first reason is the cause."""
+"""The errors of OpenSSL, each with a number, a library, a function and a reason. The first reason is the cause."""
 INLINE_KEY_PATTERN = re.compile(r'(?<="data:).*')
 
 
 def describe_error(result: api.Completed) -> str:
-    """OpenSSL names the reason late, where a narrow screen cuts it off."""
+    """Return the error of nginx in short. OpenSSL names the reason late, where a narrow screen would cut it off."""
     error = find_error(result, NGINX_ERROR_PATTERN) or describe_failure(result)
     if mismatch := KEY_MISMATCH_PATTERN.search(error):
         return f"the key does not fit the certificate: {mismatch[1]}"

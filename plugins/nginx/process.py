@@ -32,7 +32,7 @@ class NginxProcesses(Immutable):
     config_loaded_at_s: float
     """When the oldest of these workers started, by the host's wall clock."""
     worker_uptime_s: int = 0
-    """Of that worker."""
+    """For how long the oldest of these workers has run."""
 
 
 async def read_processes(commands: CommandRunner, pid_file: str) -> NginxProcesses:
@@ -79,7 +79,7 @@ def _get_title(lines: dict[str, list[str]], pid: int) -> str:
 
 
 def _parse_start_s(stat: str) -> float:
-    """Seconds after boot; the name before the fields may contain blanks and brackets."""
+    """Return the seconds after the boot at which a process has started. Its name may contain blanks and brackets."""
     return int(stat.rpartition(")")[2].split()[19]) / TICKS_PER_S
 
 

@@ -12,7 +12,7 @@ from .upstreams import DEFAULT_PORT, HTTPS_PORT, Upstream
 RELEVANT_FILE_PATTERN = re.compile(
     r"stream|_pass|include|upgrade|worker_shutdown_timeout|\bmap\b|\bset\b", re.IGNORECASE
 )
-"""Other files, such as long lists of addresses or redirects, are not parsed."""
+"""What a file must contain to be parsed. That skips long lists of addresses or redirects."""
 VARIABLE_TARGET_PATTERN = re.compile(r"(?:\w+://)?(\$\w+)")
 
 Endpoint = tuple[str, int | None]
@@ -32,12 +32,12 @@ class Routing(Immutable, kw_only=True):
 
     @property
     def reload_limit(self) -> str:
-        """As in `BalancerFacts`. A time of 0 is no limit."""
+        """The directive that ends old workers after a reload, for `BalancerFacts`; empty for none. 0 is no limit."""
         return f"worker_shutdown_timeout {self.shutdown_timeout}" if re.search("[1-9]", self.shutdown_timeout) else ""
 
 
 def parse_routing(files: Mapping[str, str], upstreams: Collection[str]) -> Routing:
-    """Raises ParseError."""
+    """Return how the configuration uses these upstreams, and what goes around them. Raises ParseError."""
     blocks = list_blocks(files, RELEVANT_FILE_PATTERN)
     passes = [resolved for each in list_passes(blocks) for resolved in _resolve_variable(each, blocks)]
     pools = {each.pool for each in passes}
@@ -73,7 +73,7 @@ class BypassIndex:
         return tuple(self._bypasses.get(self._identify(address), ())) if self._bypasses else ()
 
     def _add_repeated_lines(self, upstream: Upstream) -> None:
-        """Of several lines with one address, only the last is changed."""
+        """Add a bypass for each earlier line with the same address, because only the last one is changed."""
         last = {line.address: line for line in upstream.servers}
         for line in upstream.servers:
             if line is not last[line.address] and not line.is_down:

@@ -85,7 +85,7 @@ class NginxPlus:
             return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
-        """The API reports only the time of the last reload."""
+        """Return that the old workers are unknown, with the time since the last reload: the API reports only that."""
         try:
             status = await self._api.get("nginx")
             now, loaded = (datetime.fromisoformat(status[key]) for key in ("timestamp", "load_timestamp"))

@@ -17,7 +17,7 @@ class Peer(Immutable):
 
     @property
     def address(self) -> str:
-        """host:port."""
+        """Its address as `host:port`."""
         return str(self.config["server"])
 
     @property
@@ -28,7 +28,7 @@ class Peer(Immutable):
 
     @property
     def has_active_health_checks(self) -> bool:
-        """Its upstream has active health checks."""
+        """Whether its upstream has active health checks."""
         return bool(self.status.get("health_checks", {}).get("checks")) or self.status.get("state") == "checking"
 
     @property

@@ -15,9 +15,11 @@ LOOPBACK_PREFIXES = ("127.", "[::1]", "::1", "[::ffff:127.", "localhost")
 
 
 def list_listener_clues(report: Report, units: Sequence[Unit]) -> Iterator[Clue]:
-    """Another program is named only if the port is certain, and a unit of the node has failed.
+    """Yield a clue if another program has the node's port, or if that port is open only on the loopback address.
 
-    Otherwise it may be another role of the machine, or a proxy in front of the node. Only a member has no such proxy.
+    Another program is named only if the port is certain, and a unit of the node has failed. Otherwise it may be another
+    role of the machine, or a proxy in front of the node. Only a member has no such proxy.
+
     The plugin `systemd` finds the taken ports of web servers and load balancers, from their configuration.
     """
     node = report.node

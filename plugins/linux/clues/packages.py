@@ -10,7 +10,10 @@ from plugins.linux.clues.report import Report
 from plugins.linux.clues.scope import list_package_patterns
 
 MAX_GAP_S = 60.0
-"""apt runs dpkg many times for one transaction, and dpkg.log does not say which runs belong together."""
+"""Changes at most this far apart count as one.
+
+apt runs dpkg many times for one transaction, and dpkg.log does not say which runs belong together.
+"""
 DPKG_PATTERN = r"(\S+ \S+) (install|upgrade|remove) ([^\s:]+)\S* (\S+) (\S+)"
 DNF_PATTERN = r"(\S+) \w+ (Installed|Upgrade|Downgrade|Reinstall|Erase): (\S+)-[^-]+-[^-]+"
 VERBS = {

@@ -19,7 +19,7 @@ class Report(Immutable, kw_only=True):
     node: NodeLine
     names_by_address: Mapping[str, str]
     nodes: tuple[NodeLine, ...] = ()
-    """All of the cluster."""
+    """All nodes of the cluster."""
 
     def find_rows(self, section: str, pattern: str) -> list[tuple[str, ...]]:
         """The groups of each line that matches as a whole."""
@@ -42,20 +42,26 @@ class Report(Immutable, kw_only=True):
         return [(row[0], row[1]) for row in self.find_rows(section, pattern)]
 
     def is_recent_change(self, time_s: float) -> bool:
-        """In the period, and not during the boot, which starts every unit and writes files such as resolv.conf."""
+        """Whether a time is in the period, and not during the boot.
+
+        A boot starts every unit and writes files such as resolv.conf.
+        """
         started_s = self.find_boot_time()
         finished_s = self.find_boot_time("FinishTimestamp") or started_s + MAX_BOOT_S
         return self.clock.is_in_period(time_s) and not started_s <= time_s < finished_s + 1
 
 
 def split_sections(output: str, mark: str) -> dict[str, str]:
-    """What start-up files of the shell print comes before the first mark or after the last, and is never read."""
+    """Return the text of each section by its name.
+
+    What start-up files of the shell print comes before the first mark or after the last, and is never read.
+    """
     parts = (part.partition("\n") for part in output.split(f"\n{mark} ")[1:])
     return {name: text for name, _, text in parts}
 
 
 def parse_systemd_time(text: str) -> float:
-    """As `parse_time`, for `Mon 2026-01-05 10:00:00 UTC`."""
+    """Return the seconds since 1970 of a time such as `Mon 2026-01-05 10:00:00 UTC`; 0 for any other text."""
     return parse_time(text.partition(" ")[2].replace(" UTC", "Z"))
 
 

@@ -20,7 +20,10 @@ UNIT_FOLDERS = (
 
 
 def list_unit_patterns(node: NodeLine) -> list[str]:
-    """A member with a named unit has no other mongod: a second one on its host is another node."""
+    """Return the patterns of the units that may belong to a node.
+
+    A member with a named unit has no other mongod: a second one on its host is another node.
+    """
     programs = [
         program for program in list_programs(node.roles) if not (node.service_units and "member" in program.roles)
     ]
@@ -37,7 +40,7 @@ def list_path_patterns(node: NodeLine) -> list[str]:
 
 
 def list_package_patterns(node: NodeLine) -> list[str]:
-    """The most relevant first."""
+    """Return the patterns of the packages that can affect a node, the most relevant first."""
     named = [unit.removesuffix(".service") for unit in node.service_units]
     return [
         *named,

@@ -20,11 +20,14 @@ RESULT_TEXTS = {
     "watchdog": "was ended by its watchdog",
     "resources": "could not be started (result: resources)",
 }
-"""These results say more than the signal that came with them."""
+"""The words for those results of a unit that say more than the signal that came with them."""
 RELOAD_FAILURE = "failed to reload"
 OOM_MESSAGE_ID = "fe6faa94e7774663a0da52717891d8ef"
 MAX_STOP_S = 100.0
-"""The result follows the end of the main process when the others have ended, by default within 90 s."""
+"""The longest time from the end of the main process to the unit's result.
+
+The result follows when the other processes have ended, by default within 90 s.
+"""
 MAX_RESTART_S = 30.0
 
 
@@ -70,7 +73,10 @@ def has_failed(unit: Unit) -> bool:
 
 
 def _list_ends(report: Report, unit: Unit) -> Iterator[Clue]:
-    """The failure of a unit in the cluster file counts for as long as it lasts, any other only in the period."""
+    """Yield the clue for a unit's last failure.
+
+    The failure of a unit in the cluster file counts for as long as it lasts, any other only in the period.
+    """
     failure = _find_failure(unit)
     is_lasting = has_failed(unit) and unit.id in list_named_units(report.node)
     if failure is None or not (is_lasting or report.clock.is_in_period(failure.time_s)):
@@ -92,7 +98,10 @@ def _list_ends(report: Report, unit: Unit) -> Iterator[Clue]:
 
 
 def _count_restarts_before_failure(unit: Unit) -> int:
-    """A unit in a crash loop is starting or active for much of the time. Its counter then includes that start."""
+    """Count the automatic restarts of a unit before its last failure.
+
+    A unit in a crash loop is starting or active for much of the time. Its counter then includes that start.
+    """
     count = unit.get_number("NRestarts") or 0
     return count if has_failed(unit) else max(0, count - 1)
 
@@ -156,7 +165,10 @@ def _describe_suspension(report: Report, unit: Unit, suspended_before: set[str])
 
 
 def _list_killed_workers(report: Report, unit: Unit) -> Iterator[Clue]:
-    """The kernel's counter has no time, so it gets the earliest possible one: an old kill must not look new."""
+    """Yield a clue if a process of the unit was killed for lack of memory.
+
+    The kernel's counter has no time, so it gets the earliest possible one: an old kill must not look new.
+    """
     if record := next((record for record in unit.records if record.message_id == OOM_MESSAGE_ID), None):
         time_s = record.time_s
         text = f"a process of {unit.name} {OUT_OF_MEMORY_TEXT}"
@@ -171,7 +183,10 @@ def _list_killed_workers(report: Report, unit: Unit) -> Iterator[Clue]:
 
 
 def _find_start_or_stop(unit: Unit) -> tuple[float, str]:
-    """The time is 0 after a failure and after an automatic restart: nobody made those changes."""
+    """Return when the unit was last started or stopped, and the words for that.
+
+    The time is 0 after a failure and after an automatic restart: nobody made those changes.
+    """
     stops = (record.time_s for record in unit.records if record.job_type == "stop")
     stopped_s = unit.get_time("ActiveExit") or next(stops, 0.0)
     if unit.is_active and not unit.get_number("NRestarts"):

@@ -51,23 +51,23 @@ class CommandEnd(Immutable):
     """How one of the commands of a unit last ended."""
 
     setting: str
-    """`ExecStart`, `ExecStartPre`, `ExecReload`."""
+    """The setting that has the command, such as `ExecStart`, `ExecStartPre` or `ExecReload`."""
     time_s: float
     code: str
-    """`exited`, `killed` or `dumped`."""
+    """How it ended: `exited`, `killed` or `dumped`."""
     status: int
     """The exit status, or the number of the signal."""
 
 
 class Unit(Immutable, kw_only=True):
-    """A unit that systemd has unloaded has only records."""
+    """One unit in a report. If systemd has unloaded it, it has only records."""
 
     id: str
     is_main: bool
     properties: Mapping[str, str]
     command_ends: tuple[CommandEnd, ...]
     records: tuple[Record, ...]
-    """The newest first."""
+    """systemd's entries about it in the journal, the newest first."""
     processes: tuple[Process, ...]
 
     @property
@@ -86,7 +86,7 @@ class Unit(Immutable, kw_only=True):
         return self.properties.get(name, "")
 
     def get_number(self, name: str) -> int | None:
-        """None also for 2^64 - 1, which old versions print for a value that is not set."""
+        """Return a property as a number, or None if it is not set. Old versions print 2^64 - 1 for that."""
         return int(self.get(name)) if re.fullmatch("[0-9]{1,18}", self.get(name)) else None
 
     def get_time(self, event: str) -> float:

@@ -27,7 +27,7 @@ PHP_OPTION = "serverSelectionTryOnce=false"
 async def read_access(
     shell: api.Shell, node: str, is_running_by_address: Mapping[str, bool], node_plugins: Sequence[object]
 ) -> api.DatabaseAccess:
-    """Raises ReadError."""
+    """Return a server's connection strings, and whether it reaches each member. Raises ReadError."""
     installation = next((plugin for plugin in node_plugins if isinstance(plugin, LinuxInstallation)), None)
     containers = [plugin for plugin in node_plugins if isinstance(plugin, ContainerService)]
     script = _make_script(is_running_by_address, installation, containers)
@@ -60,7 +60,10 @@ def _make_script(
     installation: LinuxInstallation | None,
     containers: Sequence[ContainerService],
 ) -> str:
-    """A container that needs sudo is not entered: a rule for that would open the application's keys."""
+    """Return report.sh with its variables for this server.
+
+    A container that needs sudo is not entered: a rule for that would open the application's keys.
+    """
     tests = (f"{'connect' if runs else 'resolve'}={address}" for address, runs in is_running_by_address.items())
     variables = {
         "tests": " ".join(tests),
@@ -93,7 +96,10 @@ def _parse_paths(lines: Sequence[str]) -> Iterator[api.DatabasePath]:
 
 
 def _parse_strings(output: str, *, uses_php: bool) -> Iterator[api.ConnectionString]:
-    """Given one host and no name of a set, PHP's driver looks for no other member; most other drivers do."""
+    """Yield the connection strings in the report.
+
+    Given one host and no name of a set, PHP's driver looks for no other member; most other drivers do.
+    """
     for section in f"\n{output}".split("\nhosts=")[1:]:
         hosts, *words = section.split("\n")
         addresses = tuple(_add_default_port(host) for host in hosts.split(",") if host)

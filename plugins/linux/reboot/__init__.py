@@ -19,7 +19,7 @@ DEADLINE_S = 10.0
 KERNELS_SCRIPT = load_script(__file__, "kernels.sh")
 SELINUX_SCRIPT = load_script(__file__, "selinux.sh")
 REBOOT_MARKS = ("/run/reboot-required", "/run/reboot-needed")
-"""Those of Ubuntu and of SUSE."""
+"""The files with which Ubuntu and SUSE ask for a reboot."""
 REBOOT_MARK_SCRIPT = f'[ -n "$WATCHKEEPER_LAB_NODE" ] || ls -d {" ".join(REBOOT_MARKS)} 2>/dev/null || true'
 FILE_STAMP_SCRIPT = load_script(__file__, "file_stamp.sh")
 HIDDEN_FILES_SCRIPT = load_script(__file__, "hidden_files.sh")
@@ -30,13 +30,13 @@ BOOT_PATTERNS = (
     *("/boot/vmlinuz-*", *REBOOT_MARKS, f"{ENABLED_UNITS}/docker.service"),
 )
 VOLATILE_FOLDERS = ("/run/", "/var/run/", "/dev/std", "/dev/fd/", "/proc/")
-"""Their files come and go with the processes."""
+"""The folders whose files come and go with the processes."""
 STATE_FOLDER_PATTERN = re.compile(r"/(cache|logs?|run|spool|tmp|var/lib/(apache2|haproxy|mongo\w*|nginx|php))(/|$)")
-"""These are closed on many hosts, and no test reads what is in them."""
+"""The folders for the state of programs. They are closed on many hosts, and no test reads what is in them."""
 
 
 class LinuxBoot:
-    """For the host of one node. It needs no root, and its methods raise ReadError."""
+    """Checks what a reboot would change on the host of one node. It needs no root, and its methods raise ReadError."""
 
     def __init__(self, context: api.Context, node: str) -> None:
         self._commands = make_node_runner(context, DEADLINE_S, host=context.hosts[node])
@@ -59,7 +59,10 @@ class LinuxBoot:
         return judge_boot_devices(await self._commands.read_fact(MountTables()))
 
     async def find_security_fault(self) -> api.Verification | None:
-        """SELinux that is disabled now may also be missing from the kernel, so only a permissive one fails."""
+        """Return a failed or unchecked result if SELinux would begin to enforce at the next boot, or else None.
+
+        SELinux that is disabled now may also be missing from the kernel, so only a permissive one fails.
+        """
         if not (mode := (await self._commands.read(["sh", "-c", SELINUX_SCRIPT])).strip()):
             return None
         detail = f"SELinux is {mode} now, but enforcing in /etc/selinux/config, and may then deny what works now"
@@ -67,7 +70,7 @@ class LinuxBoot:
         return api.Verification(False if mode == "permissive" else None, detail, fix)
 
     async def read_kernels(self) -> Kernels:
-        """Boot loaders start the newest one, unless they are told otherwise."""
+        """Return the running kernel, and that of the next boot. Boot loaders start the newest one by default."""
         running, _, installed = (await self._commands.read(["sh", "-c", KERNELS_SCRIPT])).partition("\n")
         return Kernels(running=running, next=choose_next_kernel(running, installed.split()))
 

@@ -33,11 +33,11 @@ class Mount(api.Immutable):
     device: str
     """Its path, MISSING_DEVICE, UNKNOWN_DEVICE, BIND_PREFIX and a folder, or `-` if it has none."""
     is_required: bool
-    """The boot stops without it."""
+    """Whether the boot stops without it."""
     options: tuple[str, ...] = ()
-    """Known only with the path of a device."""
+    """The mount options. They are known only with the path of a device."""
     may_stay_locked: bool = False
-    """It is encrypted, and /etc/crypttab is not seen to open it without a person."""
+    """Whether it is encrypted, and /etc/crypttab is not seen to open it without a person."""
 
     @property
     def has_device(self) -> bool:
@@ -45,7 +45,7 @@ class Mount(api.Immutable):
 
 
 def judge_line(point: str, line: Mount, present: Mount | None) -> api.Verification:
-    """For a mount point that a service uses."""
+    """Check that the line of /etc/fstab would bring back a mount that a service uses."""
     if defect := _find_difference(line, present) or find_mount_error(line, present):
         return api.Verification(False, f"{point} is in /etc/fstab, but {defect}", FSTAB_FIX)
     if doubt := find_doubt(line, present):
@@ -87,12 +87,15 @@ def _find_difference(line: Mount, present: Mount | None) -> str:
 
 
 def _has_other_device(line: Mount, present: Mount) -> bool:
-    """Btrfs can span several devices, each of which mounts it."""
+    """Whether the line names another device than the mounted one. Each of the devices of a Btrfs mounts it."""
     return line.has_device and present.has_device and line.device != present.device and present.file_system != "btrfs"
 
 
 def _suits_type(line: Mount, present_type: str) -> bool:
-    """The driver of ext4 also mounts its predecessors, and all drivers outside the kernel appear as `fuseblk`."""
+    """Whether the type in a line can mount the present file system.
+
+    The driver of ext4 also mounts its predecessors, and all drivers outside the kernel appear as `fuseblk`.
+    """
     types = line.file_system.split(",")
     is_predecessor = "ext4" in types and present_type in ("ext2", "ext3")
     return present_type in (*types, "fuseblk") or "auto" in types or is_predecessor

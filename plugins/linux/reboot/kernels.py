@@ -4,13 +4,19 @@ import re
 from collections.abc import Sequence
 
 FLAVOUR_PATTERN = re.compile(r"(-[a-z]\w*)+$")
-"""As in `6.12.48+deb13-cloud-amd64`. It is no part of the version of the package."""
+"""The flavour in a name such as `6.12.48+deb13-cloud-amd64`. It is no part of the version of the package."""
 FAMILY_PATTERN = re.compile(r"(?<=\d)uek\b|\+(debug|rt|64k)\b|\.rt(?=\d)")
-"""On RHEL and Oracle Linux, only an update of the default family changes what boots."""
+"""The family in the name of a kernel.
+
+On RHEL and Oracle Linux, only an update of the default one changes what boots.
+"""
 
 
 def choose_next_kernel(running: str, installed: Sequence[str]) -> str:
-    """Empty if none is installed. Of two flavours with the same version, it is the one that runs."""
+    """Return the kernel that a reboot starts, or an empty text if none is installed.
+
+    Of two flavours with the same version, it is the one that runs.
+    """
     family = [name for name in installed if FAMILY_PATTERN.findall(name) == FAMILY_PATTERN.findall(running)]
     return max(family or installed, key=lambda name: (rank_kernel(name), name == running), default="")
 

@@ -27,11 +27,11 @@ from .fstab import BIND_PREFIX, FSTAB_FIX, MISSING_DEVICE, Mount, find_doubt, fi
 SCRIPT = load_script(__file__, "mounts.sh")
 SYSTEM_MOUNT_PATTERN = re.compile(r"/(tmp|(proc|sys|dev|run(?!/media/|/mnt/))(/.*)?)?")
 FIRST_UNIT = "systemd-journald.socket"
-"""systemd starts it before all its mounts."""
+"""A unit that systemd starts before all its mounts, so an earlier mount was made before systemd began."""
 
 
 class Mounts(api.Immutable):
-    """Each by its mount point."""
+    """The present mounts, the lines of /etc/fstab and the mount units, each by its mount point."""
 
     present: Mapping[str, Mount]
     fstab: Mapping[str, Mount]
@@ -74,7 +74,10 @@ async def judge_mounts(host: FactReader, mounts: Mounts, paths: Sequence[str]) -
 
 
 def judge_boot_devices(mounts: Mounts) -> api.Verification:
-    """For all lines that the boot requires, but that of the root file system: the boot loader names its device."""
+    """Check that the boot finds the devices of all lines that it requires.
+
+    The root file system is left out, because the boot loader names its device.
+    """
     required = {point: line for point, line in mounts.fstab.items() if line.is_required and point != "/"}
     errors = []
     doubts = []
@@ -95,7 +98,10 @@ def _parse_mount(file_system: str, device: str, start: str, options: str = "") -
 
 
 def _find_mount_points(mounts: Mounts, paths: Sequence[str]) -> set[str]:
-    """Without those of the system, and without optional lines that neither have a mount now nor would get one."""
+    """Return the mount points above these paths.
+
+    Those of the system are left out, and so are optional lines that neither have a mount now nor would get one.
+    """
     lines = (point for point, line in mounts.fstab.items() if line.is_required or line.device != MISSING_DEVICE)
     points = {folder for path in paths for folder in _list_folders(path)} & {*mounts.present, *lines}
     return {point for point in points if not SYSTEM_MOUNT_PATTERN.fullmatch(point)}
