@@ -158,7 +158,9 @@ class Nginx:
         require_valid_name(server)
         added = format_server_line(address, weight, options)
 
-        def select_last(upstream: Upstream) -> ServerLine:
+        def select_last(upstream: Upstream) -> ServerLine | None:
+            if upstream.shares_lines_with and any(line.text == added for line in upstream.servers):
+                return None  # it was added for the other upstream
             used = [line.address for line in upstream.servers]
             if reason := pools.find_new_server_problem(self._nodes, upstream.name, used, server, address):
                 raise api.Refused(f"{self._name}: {reason}")
@@ -186,10 +188,7 @@ class Nginx:
                 raise api.Refused(f"{self._name}: {server} is not in maintenance: {fix}")
             return edits.remove_server_line(text, line)
 
-        view = await self.look()
-        if view.health is api.Health.UP and (backend, server) not in {(s.backend, s.server) for s in view.servers}:
-            return
-        await self._edit(backend, self._make_selector(server), delete)
+        await self._edit(backend, lambda upstream: self._name_servers(upstream).get(server), delete)
 
     def delete_server_command(self, backend: str, server: str) -> str:
         return self._describe_edit(backend, server, "deleted")

@@ -54,8 +54,8 @@ READ_SUDO_NOTE = (
 )
 UNKNOWN_FILES_MESSAGE = "the files with upstreams are not known yet: allow these lines, then run this command again"
 
-LineSelector = Callable[[Upstream], ServerLine]
-"""Selects the server line to edit. Raises Refused."""
+LineSelector = Callable[[Upstream], ServerLine | None]
+"""Selects the line to edit, or None if the upstream needs no change. Raises Refused."""
 LineEditor = Callable[[str, ServerLine], str]
 """Returns the new text of the file with that line."""
 
@@ -206,9 +206,12 @@ class ConfigManager:
                 raise api.Refused(f"{self._host}: {describe_files_pending_reload(unloaded)}; nothing was changed")
             if managed := config.refusal_by_upstream.get(name):
                 raise api.Refused(f"{self._host}: {managed}")
-            file = self._make_file(select(await self._find_upstream(config.files, name)).file)
+            if (line := select(await self._find_upstream(config.files, name))) is None:
+                return
+            file = self._make_file(line.file)
             before = await file.read()
-            after = change(before, select(await self._find_upstream({**config.files, file.path: before}, name)))
+            line = select(await self._find_upstream({**config.files, file.path: before}, name))
+            after = change(before, line) if line else before
             if after != before:
                 await file.replace(before, after)
                 await self._reload_or_restore(file, timeout_s)

@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 
-from console.api import Backend, Bypass, Health, Layout, NodeLine, PoolMember, node_at
+from console.api import Backend, Bypass, Health, Layout, NodeLine, PoolMember, join_names, node_at
 
 from .routing import Routing
 from .upstreams import ServerLine, Upstream
@@ -92,6 +92,8 @@ def _list_side_effects(upstream: Upstream) -> Iterator[str]:
     if upstream.hash_directive:
         effect = f"`{upstream.hash_directive}` moves the clients of a server at once when it leaves or returns"
         yield effect if upstream.has_consistent_hash else f"{effect}. Deleting its line moves other clients too"
+    if upstream.shares_lines_with:
+        yield f"a change also applies to {join_names(upstream.shares_lines_with)}, which includes the same servers"
 
 
 def make_pool_member(

@@ -1,7 +1,8 @@
 """The upstream blocks of nginx's configuration, with the position of each server line in its file."""
 
 import re
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Collection, Mapping
 from itertools import groupby
 
 import msgspec
@@ -45,6 +46,11 @@ class ServerLine(Immutable):
         if text.startswith("unix:") or parse_digits(text.rpartition(":")[2]) is not None:
             return text
         return f"{text}:{DEFAULT_PORT}"
+
+    @property
+    def text(self) -> str:
+        """The statement, with single spaces between its words."""
+        return f"{' '.join(word for word, _, _ in self.words)};"
 
     @property
     def is_down(self) -> bool:
@@ -110,6 +116,8 @@ class Upstream(msgspec.Struct):
     hash_directive: str = ""
     """`ip_hash` or `hash`, where one of them chooses the server."""
     has_consistent_hash: bool = False
+    shares_lines_with: list[str] = []
+    """The other upstreams that include a file with its servers, so that one edit changes them too."""
 
 
 def parse_upstreams(files: Mapping[str, str]) -> dict[str, Upstream]:
@@ -121,7 +129,18 @@ def parse_upstreams(files: Mapping[str, str]) -> dict[str, Upstream]:
             upstream.files += block.files
             for statement in block.statements:
                 _apply_directive(upstream, statement)
+    _note_shared_lines(upstreams.values())
     return upstreams
+
+
+def _note_shared_lines(upstreams: Collection[Upstream]) -> None:
+    names_by_line: defaultdict[ServerLine, set[str]] = defaultdict(set)
+    for upstream in upstreams:
+        for line in upstream.servers:
+            names_by_line[line].add(upstream.name)
+    for upstream in upstreams:
+        names = {name for line in upstream.servers for name in names_by_line[line]}
+        upstream.shares_lines_with = sorted(names - {upstream.name})
 
 
 def _apply_directive(upstream: Upstream, statement: Statement) -> None:

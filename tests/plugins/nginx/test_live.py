@@ -95,6 +95,23 @@ async def test_a_link_is_kept_and_the_included_file_is_what_is_edited(
     assert named_by(running, servers, addresses[:3]) == [False, True, False]
 
 
+async def test_a_server_joins_and_leaves_two_upstreams_that_include_one_file(
+    nginx: Nginx, running: NginxProcess, addresses: list[str]
+) -> None:
+    servers = running.folder / "servers" / "web.conf"
+    before = servers.read_text()
+    running.app.write_text(f"upstream app {{ include {servers}; }}\n")
+    await LocalShell().run([*running.settings.program, "-s", "reload"])
+    await poll_until(nginx.look, lambda view: view.health is Health.UP, "nginx has loaded the file")
+    for upstream in ("app", "web"):
+        await nginx.add_server(upstream, "app9", address=addresses[3], weight=1, options="")
+    assert servers.read_text().count(addresses[3]) == 1
+    [entry] = [entry for entry in (await nginx.look()).servers if (entry.backend, entry.server) == ("app", "app9")]
+    assert entry.side_effects == ("a change also applies to web, which includes the same servers",)
+    await asyncio.gather(nginx.delete_server("app", "app9"), nginx.delete_server("web", "app9"))
+    assert servers.read_text() == before
+
+
 async def test_what_nginx_does_not_take_is_put_back_to_the_byte_and_what_runs_is_what_is_seen(
     nginx: Nginx, running: NginxProcess
 ) -> None:
