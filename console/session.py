@@ -405,7 +405,9 @@ class Session(Monitor):
         return await inspect_and_predict(self.poller, snapshot, predict)
 
     def _read_unloaded_files(self) -> set[Place]:
-        """Return the places of copied files that their programs have not loaded yet.
+        """Return the files that a run has copied, but whose program may not have loaded them yet.
+
+        The result is empty if the journal cannot be read: a run reports that.
 
         The result is empty if the journal cannot be read: a run reports that.
         """

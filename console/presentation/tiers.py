@@ -284,7 +284,7 @@ def _join_lab_hosts(nodes: Sequence[Node]) -> list[Node]:
 
 
 def sum_up_machine(machine: MachineNodes) -> Node:
-    """Its main node with all roles, the latest reading of the host, and the fullest of its disks."""
+    """Return one node for a whole machine: with all roles, the latest reading of the host, and the fullest disk."""
     disk = max(machine.nodes, key=_compute_disk_fraction)
     return replace(
         machine.latest_read_node,

@@ -45,7 +45,7 @@ lazy from console.watch.fleet import Fleet
 lazy from console.watch.monitor import create_plugins, start_polling
 
 _IMPORT_LOCK = threading.Lock()
-"""Two threads that import the same packages in a different order can fail with a deadlock."""
+"""Held during imports: two threads that import the same packages in a different order can deadlock."""
 
 
 def run_console(
@@ -119,7 +119,10 @@ def run_console(
 async def _open_session(
     file: ClusterFile, state_dir: Path, read_only: bool, show_first_read: FirstReadHandler
 ) -> AsyncIterator[Session]:
-    """Like `Session.open`, but the first frame waits for no import, and the first read not for that of the changes."""
+    """Open a session like `Session.open`, with its imports in stages.
+
+    The first frame waits for no import, and the first read does not wait for the modules that make changes.
+    """
     await asyncio.to_thread(_import_modules, "console.watch.monitor", "console.change.journal.opening")
     plugins = await create_plugins(file)
     async with (
@@ -149,7 +152,7 @@ def create_recent_history(
 
 
 def create_fleet_view(fleet: Fleet, current: str) -> View[None]:
-    """It can be the first view, so it does not wait for the other screens."""
+    """Return the view of all clusters. It can be the first view, so it is loaded without the other screens."""
     return FleetScreen(fleet, current)
 
 

@@ -49,18 +49,18 @@ lazy from console.watch.polling.polling import Poller
 
 TOUR_CHECK_INTERVAL_S = 0.2
 GC_THRESHOLD = 20_000
-"""New objects before the garbage collector runs, after the start."""
+"""How many new objects make the garbage collector run, once the console has started."""
 TICK_INTERVAL_S = 1.0
 """How often the charts and the end of a change are checked."""
 FIRST_READ_WAIT_S = 0.5
-"""Answers within this time are first shown together: each time, most of the screen is drawn."""
+"""How long the first answers are collected, to be shown together: each drawing covers most of the screen."""
 FIRST_DRAW_WAIT_S = 0.3
 """How long the drawing of the first answers may delay the opening of the session."""
 SAVE_STATE_INTERVAL_S = 30.0
 MAX_VIEW_HISTORY = 20
 """How many visited views are remembered for `[` and `]`."""
 MAX_CLIPBOARD_LENGTH = 70_000
-"""Characters; terminals do not accept more."""
+"""The most characters that are copied; terminals do not accept more."""
 CLIPBOARD_PREVIEW_LENGTH = 60
 LIVE_ONLY_ACTIONS = ("open_menu", "mark", "open_page", "open_logs", "open_next_step", "open_main_action", "pause")
 """The actions that need the cluster, so the key bar of a replay leaves them out."""
@@ -213,7 +213,10 @@ class Console(FailSafeApp):
             self.push_screen(TooSmallScreen())
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """The keys of a replay work only during one, and not in a field. The finder does not cover a dialog."""
+        """Whether an action is enabled. The keys of a replay work only during one, and not in a field.
+
+        The finder does not open over a dialog.
+        """
         if action == "open_finder":
             return not isinstance(self.screen, ModalScreen)
         if action == "replay_export" and hasattr(self.screen, "action_save"):
@@ -236,7 +239,7 @@ class Console(FailSafeApp):
         return self.tour.draw_instruction(self.screen, self.live_feed) if self.tour is not None else []
 
     def action_leave_dashboard(self) -> None:
-        """Esc on a dashboard: clear its filters and marks; without any, end the replay."""
+        """Handle Esc on a dashboard: clear its filters and marks, or without any, end the replay."""
         if isinstance(self.screen, Dashboard) and not self.screen.action_clear_filters_and_marks():
             self.action_replay_end()
 
@@ -324,7 +327,10 @@ class Console(FailSafeApp):
             bar.redraw()
 
     def _refresh_notifications(self) -> None:
-        """Called by textual for each change: the key bar shows the notices, as textual's own boxes cover text."""
+        """Show the notices in the key bar, because textual's own boxes cover text.
+
+        Textual calls this for each change.
+        """
         if self._notice_timer is not None:
             self._notice_timer.stop()
             self._notice_timer = None
@@ -334,7 +340,7 @@ class Console(FailSafeApp):
             self.redraw_key_bar()
 
     def _create_view(self, name: str) -> Screen[Any]:
-        """Raises OperatorError if the view is not available now."""
+        """Return the screen of a view. Raises OperatorError if the view is not available now."""
         if problem := self.feed.find_view_problem(name):
             raise OperatorError(problem)
         if name != "fleet":
@@ -357,7 +363,7 @@ class Console(FailSafeApp):
         self._move_focus_within(fields, step)
 
     def _move_focus_within(self, widgets: Sequence[Widget], step: int) -> None:
-        """The focus stops at the first and the last one."""
+        """Move the focus by a step among these widgets. It stops at the first and the last one."""
         if self.focused in widgets and 0 <= (index := widgets.index(self.focused) + step) < len(widgets):
             self.screen.set_focus(widgets[index])
 
@@ -411,7 +417,10 @@ class Console(FailSafeApp):
             self._ask_for_refused_secrets(snapshot)
 
     def _ask_for_refused_secrets(self, snapshot: Snapshot) -> None:
-        """Only once, and only on the dashboard, so that it interrupts no other work."""
+        """Ask again for the typed secrets that the cluster has refused.
+
+        This happens only once, and only on the dashboard, so that it interrupts no other work.
+        """
         if self._has_asked_for_secrets or len(self.screen_stack) != 1:
             return
         if refusals := self.live_feed.session.reloader.find_refused_questions(snapshot):

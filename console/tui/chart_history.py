@@ -12,12 +12,12 @@ lazy from console.cluster.history.samples import Sample
 lazy from console.watch.recording.reader import Recording
 
 TIME_SPAN_LABELS = {900: "15 min", 3600: "1 h", 6 * 3600: "6 h", 86400: "24 h", 7 * 86400: "7 days"}
-"""By length in seconds."""
+"""The label of each period, by its length in seconds."""
 SHORTEST_SPAN_S = min(TIME_SPAN_LABELS)
 GROWING_SPANS_S = (60, 120, 300, 600)
-"""Until the data fills the shortest period, the charts show the first of these that holds it."""
+"""The periods for a young console: until its data fills 15 minutes, the charts show the first that holds it."""
 RELOAD_INTERVAL_S = 600.0
-"""Less than the time for which a session keeps its own samples."""
+"""How often the recording is read again. It is less than the time for which a session keeps its own samples."""
 
 
 def format_span(span_s: float) -> str:
@@ -29,13 +29,13 @@ def format_chart_title(span_s: float) -> str:
 
 
 class ChartHistory:
-    """Shared by the charts of all screens."""
+    """The chosen period and its recorded samples, which the charts of all screens share."""
 
     def __init__(self) -> None:
         self.span_s = SHORTEST_SPAN_S
         self.recorded: tuple[Sample, ...] = ()
         self.revision = 0
-        """Changes whenever the period or the recorded samples do."""
+        """A number that changes whenever the period or the recorded samples do."""
         self._loaded_s: float | None = None
 
     def fit_span_s(self, samples: Sequence[Sample]) -> int:

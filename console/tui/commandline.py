@@ -35,12 +35,12 @@ ALIASES = {
 RECOVERY_COMMANDS = ("journal resume", "journal undo", "journal close")
 """Shell commands that messages suggest for an unfinished run; here they open the list of these runs."""
 REPLAY_VERBS = ("replay", "save", "export", "live")
-"""They check their own arguments."""
+"""The verbs of a replay, which check their own arguments."""
 PASSWORD_VERBS = ("sudo", "password")
-"""What follows them is ignored and never repeated, because it may be the password."""
+"""The verbs that ask for a password. What follows them is ignored and never repeated: it may be the password."""
 NODE_VERBS = ("show", "logs", "raw", "operations")
 OPENING_VERBS = (*NODE_VERBS, "runbook", "report", "replace")
-"""They open a screen about what follows them. They cannot be abbreviated, as `:run` is a command of its own."""
+"""The verbs that open a screen about their argument. They cannot be abbreviated, as `:run` is a command of its own."""
 
 
 class InvalidCommandError(OperatorError):

@@ -8,7 +8,7 @@ from console.base.values.immutable import Immutable
 from console.presentation.step_choices import STEP_TIMEOUT_CHOICES
 
 KEY_NAMES = {"slash": "/", "plus": "+", "minus": "-", "at": "@", "escape": "esc", "pagedown": "PgDn", "pageup": "PgUp"}
-"""Other keys are shown as the character that they type, or by their name."""
+"""The names to show for some keys. Other keys are shown as the character that they type, or by their own name."""
 PRIORITY_BINDING_ACTIONS = (
     "navigator.replay_seek",
     "navigator.replay_export",

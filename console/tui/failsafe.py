@@ -59,7 +59,10 @@ class FailSafeApp(TerminalApp):
         super()._register_child(parent, child, before, after)
 
     def _handle_exception(self, error: Exception) -> None:
-        """Called by textual with each exception of a message handler, timer, worker or subscription."""
+        """Log an exception and show it once.
+
+        Textual calls this for message handlers, timers, workers and subscriptions.
+        """
         if not self._dom_ready:  # the first frame could not be drawn: there is no screen for a notice
             super()._handle_exception(error)
             return

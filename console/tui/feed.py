@@ -70,9 +70,9 @@ class SnapshotFeed:
         self.archive: Archive | None = None
         self.charts = ChartHistory()
         self.recorded_actions: tuple[TimelineEntry, ...] = ()
-        """In a replay: what operators did, also after the moment on screen."""
+        """What operators did, also after the moment on screen; only in a replay."""
         self.damage: list[str] = []
-        """In a replay: what is missing in the recording."""
+        """What is missing in the recording; only in a replay."""
         self._session: Session | None = None
         self._verdict_at: datetime | None = None
 
@@ -82,7 +82,7 @@ class SnapshotFeed:
 
     @property
     def session(self) -> Session:
-        """Raises OperatorError if there is none."""
+        """The open session. Raises OperatorError if there is none."""
         if self._session is None:
             raise OperatorError(self.no_session_text)
         return self._session
@@ -94,7 +94,7 @@ class SnapshotFeed:
 
     @property
     def current_run(self) -> Run | None:
-        """Like `run`, but a change that has not ended comes first."""
+        """The change to show: one of this console that has not ended, or else its last one."""
         return self._session.current_run if self._session is not None else None
 
     @property
@@ -104,7 +104,7 @@ class SnapshotFeed:
 
     @property
     def foreign_background_runs(self) -> list[SharedRun]:
-        """Those of other consoles."""
+        """The changes of other consoles that wait for a copy of data."""
         if self._session is None:
             return []
         own = {run.id for run in (*self._session.open_runs, self.run) if run}
@@ -211,12 +211,15 @@ class SnapshotFeed:
             self._session.publish()
 
     def request_database_access(self, interval_s: float = ACCESS_READ_INTERVAL_S) -> None:
-        """For a screen that shows it: ask the servers how they reach the database, unless they were just asked."""
+        """Ask the servers how they reach the database, unless they were just asked.
+
+        A screen that shows it calls this.
+        """
         if self._session is not None and self.verdict and not self.verdict.is_reading:
             self._session.poller.inspector.request_database_access(interval_s)
 
     def request_size(self, name: str) -> None:
-        """For a screen that shows it: read the size of this node, unless it has been read."""
+        """Read the size of this node, unless it has been read. A screen that shows it calls this."""
         node = self.snapshot.find_node(name) if self.snapshot else None
         is_unread = node is not None and node.has_size_config and node.size_reading_age_s is None
         if is_unread and self._session is not None and self.verdict and not self.verdict.is_reading:

@@ -23,7 +23,7 @@ from console.tui.widgets.styled_text import Cell, draw_line, draw_note
 CONFIRM_FIELD_NAME = "confirm"
 """The name of the field for the confirmation text: Enter in it starts the action."""
 WIDTH_BREAKPOINTS = [(0, "-narrow"), (76, "-roomy")]
-"""Widths in columns; on a narrow screen, the note beside a field takes less room."""
+"""The style for each width in columns. On a narrow screen, the note beside a field takes less room."""
 REASON_HINT = "required"
 KEY_HANDLING_TIMEOUT_S = 2.0
 
@@ -49,7 +49,10 @@ class Form(Screen[ScreenResultType]):
         self.watch(self, "focused", self._highlight_field)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Enter in a field is handled before the next key: text typed after it belongs to the next field."""
+        """Enable `accept`, which takes Enter before the next key, in every field but that of the confirmation.
+
+        Text that is typed after Enter belongs to the next field.
+        """
         if action == "accept":
             return isinstance(self.focused, Input) and self.focused.name != CONFIRM_FIELD_NAME
         return super().check_action(action, parameters)
@@ -102,7 +105,7 @@ class Form(Screen[ScreenResultType]):
         page.scroll_relative(y=pages * max(1, page.size.height - 1), animate=False)
 
     def _focus_next_incomplete(self, current: Input) -> None:
-        """Enter in a field: go to the next of the missing ones; without any, to the button that starts the action."""
+        """Go to the next field that lacks a value, or else to the button that starts the action."""
         missing = self.incomplete_fields
         fields = list(self.query(Input))
         start = fields.index(current) + 1

@@ -32,11 +32,11 @@ RESERVED_KEYS = {
 }
 """Keys that the console cannot use, and the program that handles them first."""
 MAX_LISTED_KEYS = 3
-"""With more keys than this for one command, only the first and the last are listed."""
+"""How many keys of one command are listed. Of more, only the first and the last are."""
 SHARED_KEY_SCOPES = ("view", "table", "everywhere")
 """Groups of commands that share the screen with those of other groups."""
 NO_KEY = "none"
-"""Textual would take an empty list of keys for the default."""
+"""Stands for a command without a key, because textual would take an empty list of keys for the default."""
 
 
 class Keymap:
@@ -133,7 +133,7 @@ def _parse_key(id: str, key: str) -> str:
 
 
 def _find_conflicts(keys: Mapping[str, str]) -> dict[str, str]:
-    """For each entry whose key would hide that of another entry, the error text."""
+    """Return the error for each entry whose key would hide that of another entry, by the id of its command."""
     conflicts = {}
     for first, other in permutations((COMMANDS_BY_ID[id] for id in keys), 2):
         shared = _list_taken_keys(first, keys[first.id], other) & set(keys[other.id].split(","))
@@ -155,7 +155,7 @@ def _reduce_defaults(keys: Mapping[str, str]) -> dict[str, str]:
 
 
 def _list_taken_keys(owner: Command, keys: str, other: Command) -> set[str]:
-    """Those keys of the owner that the other command cannot have as well.
+    """Return the keys of the owner that the other command cannot have as well.
 
     The defaults give some keys both a general meaning and one on a single screen, such as `f`. These may stay so.
     """

@@ -35,7 +35,7 @@ class LastState(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     version: Literal[1] = 1
     cluster: str
     at_s: float
-    """Seconds since 1970."""
+    """The time of the state, in seconds since 1970."""
     balancers: NodeStates
     app_servers: NodeStates
     members: NodeStates
@@ -80,7 +80,7 @@ def _limit_states(states: Iterable[tuple[str, str]]) -> NodeStates:
 
 
 def _get_path(state_dir: Path, cluster: str) -> Path:
-    """A name of a cluster may have characters that no file name can have."""
+    """Return the file of a cluster. It is named by a hash, because a name may have characters that no file name can."""
     return state_dir / LAST_STATE_DIR / f"{hashlib.sha256(cluster.encode()).hexdigest()[:16]}.json"
 
 

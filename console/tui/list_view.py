@@ -15,7 +15,7 @@ from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import TableData
 
 MIN_LIST_HEIGHT = 6
-"""Three rows with their headings and frame."""
+"""The lines for three rows with their headings and frame."""
 
 
 class ListView[ItemT](View[None]):
@@ -50,7 +50,10 @@ class ListView[ItemT](View[None]):
         self.on_table_cursor_moved()
 
     def on_resize(self) -> None:
-        """The description follows directly below the rows. The table never shrinks, so that it moves rarely."""
+        """Set the height of the table, so that the description follows directly below its rows.
+
+        The table never shrinks, so that the description moves rarely.
+        """
         self.query_one(Table).styles.height = min(self._list_height, int(self.app.size.height * self.max_list_share))
 
     def select_row(self, key: str | None) -> None:
@@ -63,7 +66,7 @@ class ListView[ItemT](View[None]):
         return super().check_action(action, parameters)
 
     def name_item(self, item: ItemT) -> str:
-        """The title of its description."""
+        """Return the title for the description of an item."""
         return ""
 
     def draw_item(self, item: ItemT, width: int) -> list[Content]:

@@ -17,21 +17,27 @@ from console.tui.widgets.symbols import format_outcome
 
 
 class LiveHistory:
-    """Builds the entries again only when one of their sources has changed, and then calls `on_change`."""
+    """The entries of the history.
+
+    They are built again only when a source has changed, and `on_change` is then called.
+    """
 
     def __init__(
         self, feed: SnapshotFeed, folder: Path, cluster: str, on_change: Callable[[], None], *, is_recent: bool = False
     ) -> None:
-        """`is_recent`: only the newest records of the journal are read, however long it is."""
+        """Start with no entries.
+
+        With `is_recent`, only the newest records of the journal are read, however long it is.
+        """
         self.has_journal = not feed.is_replay or feed.require_archive().state_dir is not None
-        """False for a saved period: the journal of this machine does not belong to it."""
+        """Whether a journal is read. That of this machine does not belong to a saved period."""
         self.timeline: tuple[Incident, ...] = ()
         self.entries: list[HistoryEntry] = []
         self._feed = feed
         self._journal = JournalHistory(folder, cluster, is_recent=is_recent)
         self._on_change = on_change
         self._error = None if self.has_journal else ""
-        """None before the first read."""
+        """Why the journal cannot be read; empty if it can, and None before the first read."""
         self._is_reading = False
         self._sources: object = None
 
@@ -51,7 +57,7 @@ class LiveHistory:
         return "" if self._feed.is_replay else self._journal.omission
 
     async def read_journal(self) -> None:
-        """Add its new records, also those of other processes."""
+        """Add the new records of the journal, also those of other processes."""
         if self._is_reading or not self.has_journal:
             return
         self._is_reading = True
@@ -67,7 +73,7 @@ class LiveHistory:
         self.merge_sources()
 
     def merge_sources(self) -> None:
-        """Follow what is in memory."""
+        """Build the entries again if a source has changed. This uses only what is in memory."""
         feed = self._feed
         shared = list_shared_changes(feed.session.team.list_runs()) if feed.connected else []
         incidents = feed.tracker.incidents if feed.tracker else ()

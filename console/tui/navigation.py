@@ -71,7 +71,7 @@ from console.tui.widgets.table import Table
 SERVICE_READ_TIMEOUT_S = 2.0
 """How long the next step of a finding waits for the state of a service."""
 FILE_FAULTS = ("fail", "heal")
-"""They change the file of a load balancer in the lab, which would otherwise be tested only minutes later."""
+"""The faults of the lab that change a load balancer's file. It is then tested at once, and not minutes later."""
 NO_LOGS_IN_REPLAY = "Not available in a replay: logs are not recorded. The findings have the errors that were quoted"
 
 
@@ -202,7 +202,10 @@ class Navigator(ReplayNavigator):
         ask_for_secrets(self._app, self._app.live_feed.session, refusal_by_question)
 
     def open_errors(self, finding: Finding | None = None) -> None:
-        """Show the errors of all nodes; new is what began with this finding, by default with that of the card."""
+        """Show the errors of all nodes.
+
+        Those that began with this finding, by default that of the card, count as new.
+        """
         if not self._check_logs_available():
             return
         snapshot = self._app.feed.session.snapshot
@@ -213,7 +216,7 @@ class Navigator(ReplayNavigator):
         self._app.push_screen(LogScreen(self._app.feed, node, shows_errors=True, fault_onset=onset))
 
     def _check_logs_available(self) -> bool:
-        """If they are not, a notice says why."""
+        """Whether logs can be read. If not, a notice says why."""
         if self._app.feed.is_replay:
             self._app.show_notice(NO_LOGS_IN_REPLAY)
             return False
@@ -229,7 +232,7 @@ class Navigator(ReplayNavigator):
             self._app.push_screen(create_manual_screen(self._app.feed, getattr(self._app.screen, "manual_topic", "")))
 
     def open_next_step(self, finding: Finding | None = None) -> None:
-        """By default that of the card."""
+        """Open the next step of a finding, by default of that on the card."""
         if not self._app.check_connected():
             return
         if finding := finding or next(iter(list_causes(self._app.feed.session.snapshot)), None):
@@ -279,13 +282,19 @@ class Navigator(ReplayNavigator):
             self._app.show_notice(f"Do this by hand: {step.label}")
 
     def _propose_reason(self, step: NextStep, finding: Finding) -> str:
-        """A drain or maintenance that is repeated keeps its reason, because it replaces the hold."""
+        """Return the reason to propose for a step, which is usually the title of its finding.
+
+        A drain or maintenance that is repeated keeps its reason, because it replaces the hold.
+        """
         hold = self._app.feed.session.snapshot.find_hold(step.target)
         is_repeated = step.action in (Admin.DRAIN, Admin.MAINT)
         return hold.reason if hold and hold.reason and is_repeated else make_title(finding)
 
     def _open_change_of_nodes(self, step: NextStep) -> None:
-        """Raises OperatorError."""
+        """Open the dialog that adopts a member, updates the cluster file, or replaces a machine.
+
+        Raises OperatorError.
+        """
         session = self._app.feed.session
         if step.member_to_adopt:
             self._app.push_screen(AdoptMemberDialog(session, step.member_to_adopt))
@@ -383,7 +392,7 @@ class Navigator(ReplayNavigator):
             table.marked_names = frozenset()
 
     async def action_open_finder(self, text: str = "") -> None:
-        """Wait until it is open: the next keys belong to it."""
+        """Open the finder, and wait until it is open: the next keys belong to it."""
         await self._app.push_screen(Finder(text, list(self.list_entries()), tuple(self._faults)))
 
     def list_entries(self) -> Iterator[Entry]:
@@ -458,7 +467,7 @@ class Navigator(ReplayNavigator):
             self._open_typed_page("detail" if verb == "show" else verb, target)
 
     def _open_typed_page(self, page: str, typed: str) -> None:
-        """Raises OperatorError if there is no such node, or it has no such page."""
+        """Open a page of the node with a typed name. Raises OperatorError if there is no such node or page."""
         feed = self._app.feed
         role = "member" if page == "operations" else ""
         name = complete_node_name(feed.session.file.layout, typed, role=role) if feed.connected else typed

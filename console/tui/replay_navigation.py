@@ -28,7 +28,7 @@ class ReplayNavigator:
         self._app = app
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Called by textual before each action."""
+        """Whether the application enables an action. Textual calls this before each one."""
         return self._app.check_action(action, parameters)
 
     def draw_replay_bar(self, width: int) -> list[Content]:

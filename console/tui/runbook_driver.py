@@ -47,9 +47,12 @@ class RunbookDriver:
         self.change_run_id = ""
         """The run of that plan; empty until it has begun."""
         self.is_resumed = False
-        """The run began earlier, so its duration is known only in part."""
+        """Whether the run began earlier, so that its duration is known only in part."""
         self.requested_end: Literal["", "stop", "unwind"] = ""
-        """Set when the operator has requested to stop or roll back; it answers all further questions."""
+        """The end that the operator has requested, if any: to stop or to roll back.
+
+        It answers all further questions.
+        """
         self.problem = ""
         """Why the runbook cannot continue, for example because the journal cannot be written."""
         self._owner = owner

@@ -52,7 +52,10 @@ class ShutdownHandler:
         self._tasks = TaskOwner()
 
     def install(self) -> None:
-        """Start; call it in the running event loop, while the terminal still has its original settings."""
+        """Start to handle signals.
+
+        Call this in the running event loop, while the terminal has its original settings.
+        """
         for signum in (signal.SIGTERM, signal.SIGHUP):
             # Not the loop's own handlers: they do not run while the loop is blocked.
             signal.signal(signum, lambda signum, _: os.write(self._write_end, bytes([signum])))

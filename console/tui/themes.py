@@ -17,7 +17,7 @@ DEFAULT_THEME = "watchkeeper-dark"
 ANSI_THEME = "terminal"
 """The theme for terminals with 16 colours."""
 SAVED_THEMES_FILE = "themes.toml"
-"""In the configuration directory: the saved theme of each cluster."""
+"""The file in the configuration directory that has the saved theme of each cluster."""
 NON_COLOUR_FIELDS = ("name", "dark", "ansi", "luminosity_spread", "text_alpha", "variables")
 
 THEME_VARIABLE_FALLBACKS = {

@@ -13,7 +13,7 @@ from console.tui.widgets import styles
 from console.tui.widgets.styled_text import Cell, draw_line
 
 MIN_TERMINAL_HEIGHT = 24
-"""Lines of the terminal; the tour is hidden on a smaller one."""
+"""The lines that the tour needs; it is hidden on a smaller terminal."""
 FaultCommand = Callable[[str], str]
 """Breaks or heals a node of the lab, and returns the result as a sentence. Raises OperatorError."""
 
@@ -54,7 +54,7 @@ class Tour:
         return [draw_line(Cell(f" TOUR{position}  ", styles.KEY_HINT), text)]
 
     def _find_step(self, feed: SnapshotFeed) -> TourStep | None:
-        """None before the cluster has been read, and after the last step."""
+        """Return the current step, or None before the cluster has been read and after the last step."""
         if not self._steps and feed.is_recording and feed.snapshot and feed.snapshot.replica_set.primary:
             self._steps = list_tour_steps(feed.snapshot)
         return self._steps[self.step_index] if self.step_index < len(self._steps) else None

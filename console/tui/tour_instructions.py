@@ -23,7 +23,10 @@ KEY_NAMES = {"esc": "Esc", "enter": "Enter", "tab": "Tab"}
 
 
 def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
-    """Empty off the path. Esc is named only on a screen that shows the result of this step."""
+    """Return what to do on this screen, or an empty text if the user has left the tour's path.
+
+    Esc is named only on a screen that shows the result of this step.
+    """
     if isinstance(screen, FileUpdateDialog) and feed.run and step.is_reached_by(feed.run.plan):
         return f"To keep {feed.run.plan.target} as a spare, press {_name_key(screen, 'question.back')}."
     match getattr(screen, "key_scope", ""):
@@ -48,7 +51,7 @@ def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) ->
 
 
 def describe_step(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
-    """How to begin it on the dashboard. The key for a rollback is named only if it leads to the goal."""
+    """Say how to begin a step on the dashboard. The key for a rollback is named only if it leads to the goal."""
     rollback = feed.last_change_reversal
     has_key = step.key_id != ROLLBACK_KEY_ID or (rollback is not None and step.is_reached_by(rollback))
     if not (step.key_id and has_key):
@@ -110,7 +113,7 @@ def _ask_to_leave(screen: Screen[Any]) -> str:
 
 
 def _name_key(screen: Screen[Any], command_id: str) -> str:
-    """A digit comes first, because the header shows it."""
+    """Return the name of a command's key. A digit is preferred, because the header shows it."""
     keys = get_keymap(screen.app).format_keys(COMMANDS_BY_ID[command_id]).split()
     key = next(filter(str.isdigit, keys), keys[0])
     return KEY_NAMES.get(key, key)

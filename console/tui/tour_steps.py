@@ -18,7 +18,7 @@ class TourStep(Immutable, kw_only=True):
 
     goal: str
     command: str = ""
-    """As it would be typed in the finder."""
+    """The command as it would be typed in the finder."""
     key_id: str = ""
     """The command whose key does the same on the dashboard."""
     row: str = ""
@@ -26,7 +26,7 @@ class TourStep(Immutable, kw_only=True):
     value_by_field: Mapping[str, str] = {}
     is_done: Callable[[Snapshot], bool] = lambda _: True
     screen: str = "dashboard"
-    """The user must have seen this screen."""
+    """The screen that the user must have seen."""
     result: str = ""
     """What that screen shows."""
 
@@ -35,7 +35,10 @@ class TourStep(Immutable, kw_only=True):
 
 
 def list_tour_steps(before: Snapshot) -> tuple[TourStep, ...]:
-    """The targets of a step are those of the snapshot at its beginning, because the Primary changes on the way."""
+    """Return all steps, with the targets of this snapshot.
+
+    They are made again at the beginning of each step, because the Primary changes on the way.
+    """
     primary = _name_primary(before)
     stopped = next((member.name for member in before.replica_set.members if not member.up), primary)
 

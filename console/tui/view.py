@@ -92,7 +92,7 @@ class View(Screen[ScreenResultType]):
     further_key_scopes: ClassVar[tuple[str, ...]] = ()
     """The groups of the screens that it has replaced, whose commands keep their ids."""
     focused: Reactive[Widget | None] = Reactive(None, repaint=False)
-    """The two widgets draw themselves again. Textual would compose the whole screen with each move of the focus."""
+    """The widget with the focus. A move repaints only the two widgets, where Textual would repaint the whole screen."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         """Bind the keys of its group, then those of all views."""
@@ -190,7 +190,7 @@ class View(Screen[ScreenResultType]):
             self.apply_filter(event.value)
 
     def apply_filter(self, text: str) -> None:
-        """Called while a filter is typed."""
+        """Filter the table by the text that has been typed so far."""
         if self._prompt_table is not None:
             self._prompt_table.filter_text = text
 

@@ -68,10 +68,10 @@ class ReplayFeed(SnapshotFeed):
             self.change_signal.publish(self.snapshot)
 
     def set_paused(self, paused: bool) -> None:
-        """A replay moves only on request."""
+        """Do nothing, because a replay moves only on request."""
 
     def _read_incidents(self) -> IncidentTracker:
-        """All of the recording, so that the timeline also leads to later moments."""
+        """Read the incidents and events of the whole recording, so that the history also leads to later moments."""
         recording = self.player.archive.recording
         tracker = IncidentTracker(recording.read_incidents())
         explained = {(entry.at, entry.subject) for incident in tracker.incidents for entry in incident.entries}

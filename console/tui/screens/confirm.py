@@ -17,7 +17,7 @@ from console.tui.widgets.styled_text import Cell, draw_paragraph
 
 
 class ConfirmDialog(Dialog[Confirmation]):
-    """Returns the reason and the confirmation text, or None."""
+    """A dialog that returns the reason and the confirmation text, or None if it is cancelled."""
 
     def __init__(
         self,

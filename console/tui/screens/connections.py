@@ -36,7 +36,7 @@ RESULT_CELLS = {
     ConnectionTestStatus.OK: Cell("● ok", styles.UP),
     ConnectionTestStatus.SKIPPED: Cell("· skipped", styles.INACTIVE),
 }
-"""The worst first, then tests in progress."""
+"""The cell for each result, in the order of the rows: the worst first, then tests in progress."""
 WARNING_CELL = Cell("▲ warning", styles.WARNING)
 REDRAW_INTERVAL_S = 0.1
 COLUMNS = (
@@ -132,7 +132,7 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
         redraw_text_blocks(self, "standing")
 
     def _make_rows(self) -> tuple[Row, ...]:
-        """Failures first, then tests in progress, then the rest; grouped by host or member."""
+        """Return the rows: failures first, then tests in progress, then the rest, grouped by host or member."""
         worst = list(RESULT_CELLS)[:2]
         subjects = {subject: index for index, subject in enumerate(dict.fromkeys(test.subject for test in self._tests))}
 
@@ -162,7 +162,7 @@ class ConnectionsScreen(ListView[ConnectionTestResult]):
         return f"{test.subject}: {test.test}"
 
     def draw_item(self, test: ConnectionTestResult, width: int) -> list[Content]:
-        """Its message, its fix, and the equivalent command."""
+        """Draw the message of a test, its fix, and the equivalent command."""
         message, *fix = _draw_result(test, width)
         rows = message.split("\n")
         other_lines = 1 + sum(1 + part.plain.count("\n") for part in fix)

@@ -19,7 +19,10 @@ MAX_SHORT_EDIT_LINES = 10
 
 
 class FileUpdateDialog(Dialog[None]):
-    """It stays open after an error, so that the lines can be given to the owner of the file."""
+    """Asks before an edit of the cluster file.
+
+    It stays open after an error, so that the owner can be given the lines.
+    """
 
     def __init__(self, session: Session, update: FileUpdate) -> None:
         super().__init__(Button("Change the file", id="go", compact=True))
@@ -50,7 +53,7 @@ class FileUpdateDialog(Dialog[None]):
             self.run_worker(self._save())
 
     def action_back(self) -> None:
-        """A confirmed edit is not interrupted between its record and the file."""
+        """Close the dialog, unless an edit is being made: it is not interrupted between its record and the file."""
         if not self._is_working:
             super().action_back()
 

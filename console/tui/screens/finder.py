@@ -22,13 +22,16 @@ from console.tui.widgets.table import CURSOR_SYMBOL
 
 PLACEHOLDER = "a task, a name or a command: slow query · who changed · drain app2"
 EXACT_ARGUMENTS_PATTERN = re.compile(r"\S*\d\S*|.*--.*")
-"""A name with a number, or options: a similar entry must not replace them."""
+"""Arguments that a similar entry must not replace: a name with a number, or options."""
 MAX_ROWS = 12
 TAG_WIDTH = 9
 
 
 class Finder(ModalScreen[None]):
-    """Enter runs the selected row; the application gives this screen its keys in the order in which they were typed."""
+    """A field above the entries that match it; Enter runs the selected one.
+
+    The application gives this screen its keys in the order in which they were typed.
+    """
 
     BINDINGS = make_bindings("finder", "everywhere")
     key_scope = "finder"
@@ -79,7 +82,7 @@ class Finder(ModalScreen[None]):
             self.app.call_later(self.action_open_match)
 
     def _search(self, text: str) -> None:
-        """What was typed as a command comes first."""
+        """List the matches of a text. If it is a valid command, that comes first."""
         self._matches = find_entries(text, self._entries)
         try:
             first = self._find_typed_entry(text.strip())
@@ -90,7 +93,10 @@ class Finder(ModalScreen[None]):
         self.action_move(-self._cursor)
 
     def _find_typed_entry(self, text: str) -> Entry:
-        """Words after a verb may be a search, as in `step down`. Raises InvalidCommandError."""
+        """Return the entry for a typed command. Raises InvalidCommandError.
+
+        Words after a verb may also be a search, as in `step down`; the best match is then returned.
+        """
         typed = parse_command(text, self._verbs)
         if isinstance(typed, Command):
             listed = (entry for entry in self._entries if entry.command == typed.id)

@@ -33,7 +33,7 @@ COLUMNS = (
     Column("finding", 7, MAX_TITLE_LENGTH + 2, max_share=0.8),
     Column("next step", 20, priority=5, expands=True),
 )
-"""Where there is little room, only the selected finding has its next step, below the list."""
+"""The columns of the list. Where there is little room, only the selected finding has its next step, below the list."""
 FINDING_KINDS = {
     "faults": "What is wrong now, such as a node that is down or a member that lags, with evidence and a next step.",
     "tips": "What harms no client yet, such as a short oplog.",
@@ -74,7 +74,7 @@ class FindingsScreen(ListView[Finding]):
 
     @property
     def key_titles(self) -> dict[str, str]:
-        """Enter opens the details, unless the step has a plan, a runbook, a view or a dialog."""
+        """The title of Enter, which opens the details unless the step has a plan, a runbook, a view or a dialog."""
         step = self._steps[self.selected_item] if self.selected_item else None
         return {"findings.mend": "details"} if step and not step.can_be_opened else {}
 
@@ -110,7 +110,7 @@ class FindingsScreen(ListView[Finding]):
         return make_title(item)
 
     def draw_item(self, item: Finding, width: int) -> list[Content]:
-        """Its complete message, its next step, what the hosts report about it, and what clients get."""
+        """Draw the complete message of a finding, its next step, what the hosts report, and what clients get."""
         rows = [
             Fact("details", make_explanation(item)),
             Fact("next step", describe_step(self._steps[item]), Status(severity=StatusLevel.PROMINENT)),
@@ -123,7 +123,7 @@ class FindingsScreen(ListView[Finding]):
 
 
 def _make_cells(finding: Finding, step: NextStep, *, is_requirement: bool) -> tuple[Cell, ...]:
-    """A consequence is below its cause, which has the next step."""
+    """Return the cells of a finding. A consequence is indented below its cause, which has the next step."""
     severity = (
         Cell("· tip", styles.MUTED)
         if is_tip(finding) and finding.severity is Severity.INFO

@@ -81,7 +81,7 @@ class FleetScreen(ListView[ClusterStatus]):
         return state.name
 
     def draw_item(self, state: ClusterStatus, width: int) -> list[Content]:
-        """Its file, what its clients get, and its worst findings."""
+        """Draw the file of a cluster, what its clients get, and its worst findings."""
         lines = [draw_paragraph(Cell("  file  ", styles.MUTED), str(state.path), width)]
         if state.problem:
             return [*lines, draw_paragraph(Cell("  ■ ", styles.DOWN), clean(state.problem, limit=1000), width)]

@@ -35,7 +35,7 @@ from console.tui.widgets.styled_text import Cell, draw_paragraph, draw_warning
 from console.tui.widgets.table_data import Column, Row, TableData
 
 TAB_STYLES = {True: "$background on $primary bold", False: styles.MUTED}
-"""By whether the tab is the current one."""
+"""The style of a tab, by whether it is the current one."""
 ENTRY_KINDS = {
     "incidents": "What failed, for how long, and what clients got. Each has a report and a replay.",
     "changes": "Who changed what, and why, also from other consoles.",
@@ -44,7 +44,7 @@ ENTRY_KINDS = {
 
 
 class HistoryScreen(ListView[HistoryEntry]):
-    """Enter shows the report of an incident, and the steps of a change."""
+    """The list of the history. Enter shows the report of an incident, and the steps of a change."""
 
     key_scope = "timeline"
     hides_open_key = True
@@ -79,7 +79,7 @@ class HistoryScreen(ListView[HistoryEntry]):
 
     @property
     def key_titles(self) -> dict[str, str]:
-        """The key bar says what Enter and `x` do now."""
+        """The titles of Enter and `x` in the key bar, which depend on the selected row."""
         return {
             "timeline.detail": "report" if self.selected_failure else "details",
             "timeline.export": "save" if self.selected_item and self.selected_item.failure else "save list",
@@ -168,7 +168,10 @@ class HistoryScreen(ListView[HistoryEntry]):
         redraw_text_blocks(self, "since")
 
     def _label_tab(self, tab: str) -> str:
-        """With the number of its entries. A journal that was not read is not said to have none."""
+        """Return the name of a tab with the number of its entries.
+
+        A journal that was not read is not said to have none.
+        """
         count = history.count_entries(self._history.entries, tab)
         return tab if self._history.problem and not count else f"{tab} {count}"
 

@@ -60,7 +60,7 @@ RECOVERY_TEXTS: dict[RecoveryChoice, tuple[str, str]] = {
     "undo": ("Roll back", "Roll back every started step of this run, the newest first"),
     "close": ("Close", "Close this run without changing the cluster"),
 }
-"""For each choice: the label of its button, and what it does."""
+"""The label of the button and the description of each choice."""
 
 
 class InterruptedRunsScreen(ListView[UnfinishedRun]):
@@ -224,7 +224,7 @@ class InterruptedRunsScreen(ListView[UnfinishedRun]):
     async def _recover(
         self, choice: RecoveryChoice, run: str, confirmation: Confirmation, shown: Plan | None = None
     ) -> None:
-        """Raises OperatorError."""
+        """Close, resume or roll back a run after its confirmation. Raises OperatorError."""
         session = self._feed.session
         if choice == "close":
             await session.close_run(run, confirmation.reason)

@@ -80,7 +80,7 @@ class ManualScreen(ManualView):
         self.app.push_screen(ManualScreen(self._feed, event.href))
 
     def action_list_links(self) -> None:
-        """Textual's links need a mouse."""
+        """Show the links of this topic as a list, because textual's own links need a mouse."""
         links = {self._manual.topics[name]: "" for name in self._topic.linked_names}
         self.app.push_screen(TopicsScreen(self._feed, f"links of {self._topic.name}", links))
 

@@ -45,7 +45,7 @@ class OperationRow(NamedTuple):
 
 
 class OperationsScreen(ListView[OperationRow]):
-    """Reads one member, or all, only while no other screen covers it."""
+    """Lists the operations of one member, or of all. It reads them only while no other screen covers it."""
 
     key_scope = "operations"
     open_action = "end_operation"
@@ -66,7 +66,7 @@ class OperationsScreen(ListView[OperationRow]):
         self.set_interval(POLL_INTERVAL_S, self._start_read)
 
     def on_screen_resume(self) -> None:
-        """Also called when the screen opens."""
+        """Read the operations. Textual also calls this when the screen opens."""
         self._start_read()
 
     def action_end_operation(self) -> None:
@@ -86,7 +86,7 @@ class OperationsScreen(ListView[OperationRow]):
         return f"{present_operation(item.operation).label} on {item.member}" if item.operation else item.member
 
     def draw_item(self, item: OperationRow, width: int) -> list[Content]:
-        """All its facts, also those whose columns are hidden."""
+        """Draw all facts of an operation, also those whose columns are hidden."""
         if item.operation is None:
             return draw_rows([present_backup_lock(item.member)], width)
         row = present_operation(item.operation)

@@ -24,7 +24,10 @@ HINT = "It is not stored, and goes only to the hosts of this cluster."
 
 
 class PasswordDialog(Dialog[None]):
-    """It stays open after a wrong password. `use` returns its result, or raises OperatorError."""
+    """Asks for a password, and stays open after a wrong one.
+
+    `use` tries the password, and returns a message or raises OperatorError.
+    """
 
     def __init__(self, question: str, use: Callable[[Secret], Awaitable[str]], error: str = "") -> None:
         super().__init__(Button("Use it", id="go", compact=True))
@@ -76,13 +79,13 @@ class PasswordDialog(Dialog[None]):
 
 
 def ask_for_sudo_password(app: App[int], session: Session) -> None:
-    """Raises OperatorError if this console does not use one."""
+    """Open the dialog for the sudo password. Raises OperatorError if this console does not use one."""
     require_sudo_passwords(session.file)
     app.push_screen(PasswordDialog(f"Your sudo password for {session.cluster}", session.reloader.use_sudo_password))
 
 
 def ask_for_secrets(app: App[int], session: Session, refusal_by_question: Mapping[str, str]) -> None:
-    """One dialog after the other; a cancelled one keeps its secret."""
+    """Ask for these secrets, in one dialog after the other. A cancelled dialog keeps the old secret."""
     if refusal_by_question:
         (question, refusal), *others = refusal_by_question.items()
         use = partial(session.reloader.use_typed_secret, question)

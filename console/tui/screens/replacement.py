@@ -56,7 +56,10 @@ class NewMachineDialog(HostDialog[Replacement]):
 
 
 class ReplacementScreen(View[None]):
-    """It is read again only after a step or on request, so that no line vanishes while the operator enters it."""
+    """Shows the steps of a replacement, and opens the next one.
+
+    The progress is read again only after a step or on request, so that no line vanishes while the operator enters it.
+    """
 
     key_scope = "replacement"
     manual_topic = "replace-a-machine"
@@ -80,7 +83,10 @@ class ReplacementScreen(View[None]):
 
     @property
     def clipboard_text(self) -> str:
-        """One block after the other, because they are for different machines."""
+        """The next block of commands.
+
+        Blocks are copied one after the other, because they are for different machines.
+        """
         return next(self._blocks, "")
 
     def action_reload(self) -> None:

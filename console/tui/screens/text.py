@@ -52,7 +52,7 @@ class TextScreen(View[None]):
         return self._at
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Only a page about the past has a replay."""
+        """Enable the replay only on a page about the past."""
         return self.selected_time is not None if action == "replay" else super().check_action(action, parameters)
 
 
@@ -75,7 +75,7 @@ class Dialog(ModalScreen[ScreenResultType | None]):
         raise NotImplementedError
 
     def confirm(self) -> None:
-        """Called when the second button is pressed."""
+        """Act on the second button."""
         raise NotImplementedError
 
     def on_button_pressed(self, event: Button.Pressed) -> None:
@@ -95,7 +95,7 @@ class QuestionDialog(Dialog[bool]):
     def __init__(self, question: str | Callable[[], str], yes: str, no: str, command: str = "") -> None:
         super().__init__(Button(Content(yes), id="go", compact=True), no)
         self._question = question
-        """A question that can change while it is open is given as a function."""
+        """The question, or a function that returns it if it can change while the dialog is open."""
         self._command = command
         """The equivalent command for yes."""
 

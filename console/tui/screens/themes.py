@@ -26,7 +26,7 @@ COLUMNS = (Column("theme", 12, 24), Column("for", 20, expands=True))
 
 
 class ThemesScreen(ListView[Theme]):
-    """Enter applies the selected theme to this session, `x` also to later sessions of this cluster."""
+    """The list of themes. Enter uses the selected one for this session, and `x` also saves it for this cluster."""
 
     key_scope = "themes"
     open_action = "use_theme(False)"

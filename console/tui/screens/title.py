@@ -23,7 +23,7 @@ PRODUCT_NAME = "Watchkeeper"
 TAB_VIEWS = ("dashboard", "topology", "timeline", "findings", "runbooks")
 """The views that the header lists."""
 MIN_WIDTH_FOR_DETAILS = 100
-"""From this width, the header has the ID of a run, and the reason why the console is read-only."""
+"""The width from which the header has the ID of a run, and the reason why the console is read-only."""
 MIN_TITLE_WIDTH = 10
 
 
@@ -36,7 +36,7 @@ class Tab(NamedTuple):
 
 
 def compose_header(feed: SnapshotFeed, title: str = "", run: str = "", *, view: str = "") -> ComposeResult:
-    """Both lines. One of `TAB_VIEWS` gives its name as `view`, and every other screen its title."""
+    """Yield the header and the verdict line. One of `TAB_VIEWS` passes its name as `view`, any other screen a title."""
     yield Header(feed, lambda: title, view=view, run=run)
     yield VerdictLine(feed)
 
@@ -75,7 +75,7 @@ class Header(AutoRefreshLine):
         return line
 
     def _list_tabs(self) -> list[Tab]:
-        """None on a screen on which their keys do not work, such as a plan."""
+        """Return the views to list; none on a screen on which their keys do not work, such as a plan."""
         if not isinstance(self.screen, View):
             return []
         keymap = get_keymap(self.app)
@@ -89,12 +89,15 @@ class Header(AutoRefreshLine):
 
 
 def draw_title(title: str, feed: SnapshotFeed, width: int, run: str = "") -> Content:
-    """The header of a screen that draws it itself, without the views."""
+    """Draw the header without the views, for a screen that does not use `Header`."""
     return _fit_header(_list_names(feed, title, run, width), (), feed, width, has_title=True)
 
 
 def format_environment(name: str, cluster: str = "") -> Cell:
-    """The environment; production is highlighted, and another one is left out if it repeats the cluster's name."""
+    """Return the badge of an environment.
+
+    Production is highlighted; another is left out if it is the cluster's name.
+    """
     production = name.lower().startswith(("prod", "live"))
     if name == cluster and not production:
         return Cell("")
@@ -123,7 +126,10 @@ def _list_names(feed: SnapshotFeed, title: str, run: str, width: int, cluster: s
 def _fit_header(
     names: Sequence[Cell], tabs: Sequence[Tab], feed: SnapshotFeed, width: int, *, has_title: bool
 ) -> Content:
-    """The fullest form that fits. The date is left out first, then the product's name, the views and the time."""
+    """Draw the fullest form of the header that fits.
+
+    The date is left out first, then the product's name, the views and the time.
+    """
     product_name = Cell("" if has_title or feed.is_replay else f" {PRODUCT_NAME} ", styles.KEY_HINT)
     clocks = _list_clocks(feed)
     margins = [*((product_name, clock) for clock in clocks), (Cell(""), clocks[-1])]
@@ -135,14 +141,18 @@ def _fit_header(
 
 
 def _list_clocks(feed: SnapshotFeed) -> list[Cell]:
-    """With the date, and without it. A replay has its time at the left."""
+    """Return the forms of the clock: with the date, then without. A replay has none: its time is at the left."""
     if feed.snapshot is None or feed.is_replay:
         return [Cell("")]
     return [Cell(f" {format_time(feed.snapshot.at)} "), Cell(f" {format_time_of_day(feed.snapshot.at)} ")]
 
 
 def _list_tab_forms(tabs: Sequence[Tab]) -> Iterator[list[Cell]]:
-    """All with their names; if one of them is open, the others with their names, then only that one; and none."""
+    """Yield the forms of the list of views, the longest first.
+
+    First, all have their names. If a view is open, only the others have them next, and then only the open one. The last
+    form is empty.
+    """
     yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=True)]
     if any(tab.is_current for tab in tabs):
         yield [cell for tab in tabs for cell in _draw_tab(tab, is_named=not tab.is_current)]
@@ -151,7 +161,7 @@ def _list_tab_forms(tabs: Sequence[Tab]) -> Iterator[list[Cell]]:
 
 
 def _draw_tab(tab: Tab, *, is_named: bool) -> list[Cell]:
-    """The current one has brackets, so that it does not differ by colour alone."""
+    """Draw the key of a view, perhaps with its name. The open one has brackets, so that not only its colour differs."""
     if tab.is_current:
         return [Cell(f"[{_label_tab(tab) if is_named else tab.key}]", styles.KEY_HINT)]
     return [Cell(f" {tab.key} ", styles.KEY_HINT), Cell(f"{tab.command.title} " if is_named else "", styles.MUTED)]

@@ -27,7 +27,7 @@ CELL_BY_CLUSTER_CONDITION = {
     Condition.UNKNOWN: Cell("? UNKNOWN", styles.UNKNOWN),
 }
 OUTAGE_CONDITIONS = (Condition.NOT_SERVING, Condition.NO_PRIMARY, Condition.NO_MAJORITY)
-"""Clients are affected now: the time is shown in seconds."""
+"""The states in which clients are affected now. Their duration is shown in seconds."""
 
 
 def format_cluster_condition(feed: SnapshotFeed) -> Cell:
@@ -63,7 +63,10 @@ class VerdictLine(AutoRefreshLine):
 
 
 def draw_verdict(feed: SnapshotFeed, width: int, *, has_card: bool = False) -> Content:
-    """The state and both answers; then why, unless a card says it, and what the cluster can lose, if there is room."""
+    """Draw the state of the cluster, and whether requests and writes succeed.
+
+    If there is room, the reason follows, unless a card says it, and what the cluster can lose.
+    """
     snapshot = feed.newest_snapshot
     if feed.verdict is None or snapshot is None:
         return draw_line(Cell(" connecting…", styles.CHANGING))

@@ -63,9 +63,9 @@ class NonBlockingDriver(LinuxDriver):
     _framebuffer: FrameBuffer | None = None
     """What the terminal shows; None if unknown."""
     _terminal_settings: list[Any] | None = None
-    """As termios has them while the console uses the terminal."""
+    """The settings of the terminal while the console uses it, as termios has them."""
     is_lent = False
-    """Another program has the terminal: the console neither reads it nor writes to it."""
+    """Whether another program has the terminal. The console then neither reads it nor writes to it."""
 
     def write(self, data: str) -> None:
         if not self.is_lent:
@@ -73,7 +73,7 @@ class NonBlockingDriver(LinuxDriver):
 
     @asynccontextmanager
     async def lend_terminal(self, greeting: str) -> AsyncIterator[list[Any]]:
-        """Leave the terminal, raw, to this block, which gets its original settings.
+        """Hand the terminal to this block in raw mode, and yield its original settings.
 
         Textual's own `suspend` waits for its threads in the event loop, and so for a terminal that stalls.
         """
@@ -159,7 +159,7 @@ class NonBlockingDriver(LinuxDriver):
                 self.process_message(message)
 
     def send_message(self, message: Message) -> None:
-        """Called in the thread that reads the input."""
+        """Pass input on to the event loop. This runs in the thread that reads the input."""
         if isinstance(message, Key):
             KEY_PRIORITY.record_arrival()
         if isinstance(message, InputEvent | Paste | CursorPosition):
@@ -245,14 +245,20 @@ class TerminalApp(App[int]):
         return self._cached_filters[key]
 
     def set_timer(self, *arguments: Any, **options: Any) -> Timer:
-        """Textual drops a timer that is overdue at its start; if it was for a resize, it ignores all later resizes."""
+        """Set a timer that fires even if it is overdue at its start.
+
+        Textual would drop it; if it was for a resize, all later resizes would be ignored.
+        """
         timer = super().set_timer(*arguments, **options)
         timer._skip = False
         return timer
 
     @property
     def _background_screens(self) -> list[Screen[Any]]:
-        """None below an opaque screen: Textual would draw all of it again for each change of the hidden one."""
+        """The screens that show through the top one.
+
+        An opaque screen has none: Textual would draw all of it again for each change of a hidden one.
+        """
         is_opaque = self._screen_stack and self._screen_stack[-1].styles.background.a == 1
         return [] if is_opaque else super()._background_screens
 

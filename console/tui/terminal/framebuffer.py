@@ -13,11 +13,11 @@ from textual.strip import Strip
 from console.tui.terminal.internals import ChopsUpdate, CompositorUpdate, LayoutUpdate
 
 MAX_UNCHANGED_CELLS_TO_REDRAW = 4
-"""Up to this many unchanged cells are written again, because moving the cursor takes as many bytes."""
+"""How many unchanged cells in a row are written again, because moving the cursor would take as many bytes."""
 SGR_ATTRIBUTES = ("bold", "dim", "italic", "underline", "blink", "blink2", "reverse", "conceal", "strike")
-"""In the order of their SGR numbers, from 1."""
+"""The attributes of text, in the order of their SGR numbers, from 1."""
 FIRST_VARIABLE_WIDTH_CHAR = "\u0300"
-"""From this character on, some take two cells, or none."""
+"""The first character from which some take two cells, or none."""
 
 
 class CellStyle(NamedTuple):
@@ -45,7 +45,7 @@ class FrameBuffer:
 
     def __init__(self, size: tuple[int, int], colours: ColorSystem) -> None:
         self.size = size
-        """Columns and lines."""
+        """The number of columns and lines."""
         self._colours = colours
         self._lines: defaultdict[int, list[Cell | None]] = defaultdict(lambda: [None] * size[0])
 

@@ -9,11 +9,11 @@ from console.base.values.immutable import Immutable
 
 BRAILLE_BLANK = 0x2800
 BRAILLE_DOTS = ((0x40, 0x04, 0x02, 0x01), (0x80, 0x20, 0x10, 0x08))
-"""What each dot adds to that code point: those of the left and of the right column, from the bottom."""
+"""What each dot adds to BRAILLE_BLANK: the dots of the left and of the right column, from the bottom."""
 
 
 def _replace_braille(bits: int) -> str:
-    """A piece of a line at about the same height, or a steep one."""
+    """Return an ASCII character for these dots: a piece of a line at about the same height, or a steep one."""
     levels = [level for level, (left, right) in enumerate(zip(*BRAILLE_DOTS, strict=True)) if bits & (left | right)]
     return "|" if levels[-1] - levels[0] > 1 else "_.-'"[levels[-1]]
 
@@ -49,7 +49,7 @@ ASCII_FALLBACKS = {
     **{chr(BRAILLE_BLANK + bits): _replace_braille(bits) for bits in range(1, 256)},
     "🔎": "/ ",
 }
-"""Replacements have the same width. Those of states differ from each other; those of scroll bars need not."""
+"""A replacement of the same width for each character. Those of states differ; those of scroll bars need not."""
 LINUX_CONSOLE_GLYPHS = frozenset("■▲▼·─│┤█┌┐└┘├┬┴┼")
 """
 Characters in all fonts of a Linux console: the kernel's own (drivers/tty/vt/cp437.uni) and those of Debian's

@@ -20,6 +20,6 @@ __all__ = [
 
 
 def is_idle(node: MessagePump) -> bool:
-    """Whether it has handled all its messages, and waits for the next one or has ended."""
+    """Whether a widget, screen or app has handled all its messages, and waits for the next one or has ended."""
     queue: Queue[Message | None] = node._message_queue
     return node._closed or (queue.empty() and bool(queue.ready_event._waiters))

@@ -16,14 +16,14 @@ from console.tui.terminal.internals import XTermParser, is_idle
 
 ESCAPE = "\x1b"
 SEQUENCE_CHARACTERS = f"[O{ESCAPE}"
-"""After Esc, these begin the sequence of a key such as Up or F1, or of a report."""
+"""The characters after Esc that begin the sequence of a key such as Up or F1, or of a report."""
 IDLE_CHECK_INTERVAL_S = 0.002
 HANDLING_TIMEOUT_S = 10.0
-"""A screen that stays busy for longer does not hold back the next key."""
+"""How long a busy screen may hold back the next key."""
 
 
 class AltKey(Key):
-    """Terminals send the same for Alt with a key as for Esc and then this key; `parts` is the second meaning."""
+    """A key with Alt. Terminals send the same for Esc followed by that key, and `parts` has this second meaning."""
 
     def __init__(self, key: str, parts: Iterable[Message]) -> None:
         super().__init__(key, None)
@@ -44,7 +44,7 @@ class KeyParser(XTermParser):
             self._is_after_escape = character == ESCAPE
 
     def tick(self) -> Iterator[Message]:
-        """An Esc that nothing has followed in time is complete."""
+        """Yield the keys whose sequence has timed out, such as an Esc that nothing has followed."""
         for message in super().tick():
             self._is_after_escape = False
             yield message
@@ -68,7 +68,10 @@ class InputQueue:
         self.has_position_reports = False
         """Whether the terminal has ever reported the position of its cursor."""
         self.report_callbacks: deque[Callable[[], None]] = deque()
-        """One is called for each such report, after the keys that were typed before it."""
+        """The callbacks that wait for such a report.
+
+        Each report calls one, after the keys that were typed before it.
+        """
 
     def put(self, message: Message, arrival_s: float) -> None:
         self._messages.put_nowait((message, arrival_s))
@@ -93,7 +96,7 @@ class InputQueue:
             await self._deliver(message)
 
     def _resolve_alt_key(self, key: AltKey) -> tuple[Message, ...]:
-        """It is one key only where that key has a meaning, such as Alt+B in a field."""
+        """Return Alt with its key where that has a meaning, such as Alt+B in a field; otherwise Esc and the key."""
         if self._app.screen_stack and key.key in self._app.screen.active_bindings:
             return (Key(key.key, None),)
         return key.parts
@@ -111,7 +114,10 @@ class InputQueue:
 
     @property
     def _is_app_busy(self) -> bool:
-        """A screen below the top one is busy with the result of a dialog that it has opened."""
+        """Whether the app, a screen, or a widget of the top screen still has messages to handle.
+
+        A lower screen counts, because it may be busy with the result of a dialog that it has opened.
+        """
         screens = self._app.screen_stack
         if not all(map(is_idle, (self._app, *screens))):
             return True
@@ -119,7 +125,10 @@ class InputQueue:
 
 
 def _postpone_garbage_collection() -> None:
-    """It takes as long as the answer to a key, whose new objects would often start it. Further keys add no delay."""
+    """Turn garbage collection off for a moment; further keys do not prolong that.
+
+    A collection takes as long as the answer to a key, whose new objects would often start one.
+    """
     if gc.isenabled():
         gc.disable()
         asyncio.get_running_loop().call_later(MAX_DELAY_S, gc.enable)

@@ -18,13 +18,13 @@ from console.tui.widgets.styled_text import Cell, draw_line
 
 AXIS_LABEL_WIDTH = 4
 MAX_SAMPLE_GAP_S = 3 * SAMPLE_INTERVAL_S
-"""No line is drawn between samples that are further apart than this."""
+"""How far two samples may be apart, and still be connected by a line."""
 EVENT_MARKER_SYMBOL = "▲"
 DOT_COLUMNS = len(BRAILLE_DOTS)
 DOT_ROWS = len(BRAILLE_DOTS[0])
-"""Of one character."""
+"""The rows of dots in one character."""
 MAX_FLAT_SPREAD = 0.2
-"""A series is flat while its values differ by no more than this share of the highest one."""
+"""The share of the highest value by which the values of a flat series may differ."""
 LINE_STYLE = "$primary"
 FAILURE_STYLE = "$error"
 
@@ -81,7 +81,7 @@ def draw_time_axis(span_s: float, width: int, end_label: str, mark_ages_s: Seque
 
 
 def _join_equal_styles(cells: Sequence[Cell]) -> list[Cell]:
-    """The time to draw a line grows with its number of cells, not with its length."""
+    """Join neighbouring cells of one style. The time to draw a line grows with its number of cells, not its length."""
     runs = groupby(cells, key=lambda cell: cell.style)
     return [Cell("".join(cell.text for cell in run), style) for style, run in runs]
 
@@ -108,7 +108,10 @@ def draw_plot(series: Series, now_s: float, width: int, height: int, top: float 
 
 
 def _find_level(share: float, highest: int) -> int:
-    """The dot, counted from the bottom. Only 0 is at the very bottom, so that a single error shows."""
+    """Return the dot for a share, counted from the bottom.
+
+    Only 0 is at the very bottom, so that a single error shows.
+    """
     return max(1, min(highest, round(share * highest))) if share > 0 else 0
 
 
@@ -122,7 +125,7 @@ def _connect_levels(previous: int | None, level: int | None) -> range:
 
 
 def _choose_style(series: Series, share: float) -> str:
-    """Failures are red, and the times without any are grey. A resource that is nearly used up is a warning."""
+    """Return the colour of the line: red for failures, grey without any, and a warning for a nearly full resource."""
     if series.counts_failures:
         return FAILURE_STYLE if share else styles.MUTED
     return styles.WARNING if series.maximum and share > USAGE_WARNING_SHARE else LINE_STYLE

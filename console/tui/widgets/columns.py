@@ -7,9 +7,9 @@ from rich.cells import cell_len
 from console.tui.widgets.table_data import Column, LazyRows, Row, TableData, list_row_keys
 
 MAX_ROWS_FOR_COLUMN_SIZING = 50
-"""In larger tables whose rows are made when they are needed, only the visible ones decide how wide the columns are."""
+"""The most rows that are all measured. In a larger table of `LazyRows`, only the visible ones decide the widths."""
 MAX_OPTIONAL_PRIORITY = 2
-"""Such a column is hidden before the others move closer together."""
+"""The highest priority of a column that is hidden before the others move closer together."""
 
 
 class ColumnLayout:

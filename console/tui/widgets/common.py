@@ -28,7 +28,7 @@ PROMPT_KEYS = (("enter", "accept"), ("esc", "cancel"))
 DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
 NOTICE_MAX_HEIGHT_DIVISOR = 5
-"""Notices take at most one of so many parts of the height: the tiers and the card stay visible."""
+"""Notices take at most the height divided by this number, so that the tiers and the card stay visible."""
 NOTICE_PREFIXES = {
     "information": Cell(" ► ", styles.CHANGING),
     "warning": Cell(" ▲ ", styles.WARNING),

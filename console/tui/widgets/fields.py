@@ -16,7 +16,7 @@ from textual.widgets import Button, Input
 from console.tui.terminal.app import TerminalApp
 
 CONFIRM_DELAY_S = 0.3
-"""Enter is ignored for this time after the button or the confirmation field gets the focus."""
+"""How long Enter is ignored after the button or the confirmation field gets the focus."""
 PRESS_AGAIN_LABEL_PREFIX = "Press Enter again: "
 
 
@@ -28,7 +28,7 @@ class TextField(Input):
     """
 
     cursor_blink = reactive(False, init=False)
-    """A blinking cursor would draw the screen twice a second."""
+    """Whether the cursor blinks. It does not, because that would draw the screen twice a second."""
 
     async def _on_key(self, event: events.Key) -> None:
         if event.is_printable:
@@ -53,7 +53,7 @@ class ConfirmationGuard:
         self._shown_s = math.inf
 
     def restart(self) -> None:
-        """The widget has got the focus, or there is something new to confirm."""
+        """Begin the wait again, because the widget has got the focus, or there is something new to confirm."""
         self._started_s = time.monotonic()
         self._shown_s = math.inf
         self._ask_terminal()
@@ -135,6 +135,9 @@ class ConfirmButton(Button):
 
 
 def ignore_keys_typed_ahead(screen: Screen[Any]) -> None:
-    """The screen has something new to confirm, while the focus may already be where Enter confirms."""
+    """Ignore an Enter that was typed before now, because the screen has something new to confirm.
+
+    The focus may already be where Enter confirms.
+    """
     if isinstance(screen.focused, ConfirmInput | ConfirmButton):
         screen.focused.guard.restart()

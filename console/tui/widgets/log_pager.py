@@ -33,7 +33,10 @@ class LogPager(Pager):
         self.cursor = 0
         """Index of the selected line."""
         self._is_scrolled_up = False
-        """The operator has scrolled away from the end. Lines that are added, or a lower height, do not set it."""
+        """Whether the operator has scrolled away from the end.
+
+        Lines that are added, or a lower height, do not set it.
+        """
 
     @property
     def is_at_end(self) -> bool:

@@ -31,7 +31,7 @@ class Line(Immutable):
     style: str = ""
     severity: str = ""
     truncates_instead_of_wrapping: bool = False
-    """It takes one row: what does not fit is only shown without wrapping."""
+    """Whether it always takes one row. What does not fit is then only shown while wrapping is off."""
 
 
 def parse_log_line(text: str) -> Line:
@@ -66,7 +66,7 @@ class Pager(ScrollView, can_focus=True):
         super().__init__(id="pager")
         self._lines: tuple[Line, ...] = ()
         self._rows: list[tuple[int, str]] = []
-        """For each screen row, the index of its line and its text."""
+        """The index of the line and the text of each row on screen."""
         self.wrap_lines = True
         self.search_text = ""
         self._match_line = -1

@@ -54,7 +54,7 @@ class Panel(TextBlock):
         self.redraw_text()
 
     def render_lines(self, crop: Region) -> list[Strip]:
-        """The frame is drawn before the lines, so its texts must already fit a new width."""
+        """Lay out the content before drawing: the frame is drawn first, so its texts must already fit a new width."""
         if self.size.width != self._width:
             self.get_content(self.size.width)
         return super().render_lines(crop)

@@ -12,7 +12,7 @@ from console.tui.widgets.symbols import format_status
 
 MAX_LABEL_WIDTH = 18
 MIN_STATUS_WIDTH = 10
-"""Fits `■ critical`, so that values do not move when a status changes."""
+"""The width of `■ critical`, so that values do not move when a status changes."""
 
 
 def draw_rows(rows: Sequence[Row], width: int, indent: int = 2, *, quoted: Collection[Row] = ()) -> list[Content]:

@@ -273,7 +273,7 @@ class Table(ScrollView, can_focus=True):
             self.cursor = index
 
     def on_focus(self) -> None:
-        """Only the table with the focus shows its cursor."""
+        """Draw the rows again, because only the table with the focus shows its cursor."""
         self._scroll_to_row(self.cursor)
         self._clear_strips()
 
@@ -304,7 +304,7 @@ class Table(ScrollView, can_focus=True):
         self._clear_strips()
 
     def render_lines(self, crop: Region) -> list[Strip]:
-        """A frame can be drawn before the event about a new size arrives; columns and title must already fit then."""
+        """Fit columns and title to the size before drawing: a frame can be drawn before the event about a new size."""
         if self.size != self._drawn_size:
             self._drawn_size = self.size
             self._fit_columns()

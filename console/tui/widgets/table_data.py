@@ -11,11 +11,11 @@ from console.tui.widgets.styled_text import Cell
 PROBLEM_STYLES = (styles.DOWN, styles.UNKNOWN, styles.WARNING)
 """The styles of cells with problems, including unknown states."""
 ABNORMAL_STATE_STYLES = (*PROBLEM_STYLES, styles.CHANGING, styles.INACTIVE)
-"""Also those of nodes that are out of service by plan."""
+"""The styles of problems, and those of nodes that are out of service by plan."""
 ESSENTIAL_PRIORITY = 8
-"""Tables are side by side only if such columns fit."""
+"""The priority from which columns must fit for tables to be side by side."""
 IMPORTANT_PRIORITY = 7
-"""A title in the line of the headings gets less room before such a column is hidden."""
+"""The priority from which a column is not hidden for a title in the line of the headings; the title shrinks first."""
 COLLAPSED_ROW_COUNT = 6
 """The lines of a table that lists only the rows that differ; there are always as many, so that nothing moves."""
 
@@ -37,7 +37,7 @@ class Column(Immutable):
     expands: bool = False
     """Whether the column takes the remaining width."""
     max_share: float = 1.0
-    """Of the table's width: a long text is cut, so that the other columns keep their room."""
+    """The largest share of the table's width. A longer text is cut, so that the other columns keep their room."""
     is_drawing: bool = False
     """Whether its cells are parts of one picture, which change when another row does."""
     replaces_covered_heading: bool = False
@@ -113,15 +113,15 @@ class TableData(Immutable):
     rows: Sequence[Row]
     empty_text: str = "none"
     hide_normal_rows: bool = False
-    """Only rows that differ are shown until the table is filtered or sorted."""
+    """Whether only the rows that differ are shown, until the table is filtered or sorted."""
     abnormal_row_keys: frozenset[str] | None = None
     """The keys of the rows that may differ from normal operation; None: any row may."""
     title_columns: int = 0
-    """Without a frame, the title takes the place of the headings of so many columns; 0: it has a line of its own."""
+    """How many headings the title covers in a table without a frame; 0 if it has a line of its own."""
     tabs: tuple[Cell, ...] = ()
-    """Shown after the title."""
+    """The tabs, which are shown after the title."""
     frame_note: str = ""
-    """Follows the summary in a frame, which has more room than the line of the headings."""
+    """A note after the summary. It is only shown in a frame, which has more room than the line of the headings."""
     planned_keys: tuple[str, ...] = ()
     """The rows that a change concerns. They are marked and never hidden, and the first one is kept in view."""
 

@@ -15,15 +15,18 @@ LINES_BY_IMPORTANCE = (
     *(("Clients", 0), ("Working", 0), ("Logs", 0), ("Not read", 0), ("Details", 0), ("Before", 0)),
     *(("Error 2", 0), ("Seen", 0), ("Not read", 1), ("Error", 2), ("Details", 1), ("Clients", 1)),
 )
-"""Label and number of the lines that get room first, after the step. The verdict also says what clients get."""
+"""The label and number of each line, in the order in which lines get room after the step.
+
+"Clients" comes late, because the verdict also says what clients get.
+"""
 LABELS_WITH_REASON_AT_END = ("Obstacle", "Error", "Error 2")
 LABEL_WIDTH = 10
 MIN_FRAMED_HEIGHT = 6
-"""A lower card has a frame only if all its text fits into it."""
+"""The height from which the card always has a frame. A lower one has it only if all its text fits inside."""
 
 
 def draw_card(card: Card, width: int, height: int, keys: Sequence[Cell] = ()) -> list[Content]:
-    """At most `height` lines: the least important texts lose theirs first."""
+    """Draw the card in at most `height` lines. The least important texts lose their lines first."""
     title = format_status(card.title)
     if height < min(MIN_FRAMED_HEIGHT, 2 + len(_draw_texts(card, width - 3, height))):
         return [draw_line(" ", title), *_draw_texts(card, width, height - 1)][:height]
@@ -39,7 +42,7 @@ def draw_card(card: Card, width: int, height: int, keys: Sequence[Cell] = ()) ->
 
 
 def _draw_texts(card: Card, width: int, room: int) -> list[Content]:
-    """The step is complete before another text begins."""
+    """Draw as many lines of the texts as there is room for. The step is complete before another text gets a line."""
     texts = {label: _draw_text(card, label, text, width) for label, text in card.texts.items()}
     numbered = [(label, row) for label, lines in texts.items() for row in range(len(lines))]
     shown = [label for label, _ in sorted(numbered, key=_rank_line)[:room]]
@@ -50,7 +53,7 @@ def _draw_texts(card: Card, width: int, room: int) -> list[Content]:
 
 
 def _draw_text(card: Card, label: str, text: str, width: int) -> list[Content]:
-    """The step is bold, and has its grade at the right edge."""
+    """Draw one text after its label. The step is bold, and has its grade at the right edge."""
     prefix = Cell(f" {label:<{LABEL_WIDTH - 1}}", styles.MUTED)
     if label != "Now":
         return draw_paragraph(prefix, text, width).split("\n")
@@ -62,7 +65,10 @@ def _draw_text(card: Card, label: str, text: str, width: int) -> list[Content]:
 
 
 def _draw_without_middle(card: Card, label: str, width: int, height: int) -> list[Content]:
-    """An error begins with its program, and ends with its reason: `PHP: cannot write …/prod: Permission denied`."""
+    """Draw a text with its middle cut out, so that it fits the height.
+
+    An error begins with its program, and ends with its reason: `PHP: cannot write …/prod: Permission denied`.
+    """
     text = card.texts[label]
     for length in range(min(len(text), height * (width - LABEL_WIDTH)) - 1, 0, -2):
         head = length // 3

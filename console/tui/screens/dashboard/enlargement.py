@@ -1,4 +1,4 @@
-"""One part of the dashboard in the room of all others. The history and the selected node have screens of their own."""
+"""Enlarges one part of the dashboard to the room of all. The history and the selected node have screens instead."""
 
 from collections.abc import Mapping
 
@@ -9,7 +9,7 @@ TITLE_BY_ENLARGEABLE_PART = {
     "node": "hosts",
     "trends": "charts",
 }
-"""In the order of Tab."""
+"""The title of each part that can be enlarged, in the order in which Tab goes through them."""
 CONTAINER_BY_PART = {"balancer": "tiers", "app": "tiers", "replica_set": "tiers", "node": "below", "trends": "middle"}
 
 

@@ -22,7 +22,7 @@ READ_INTERVAL_S = 10.0
 """How often the sources are read without a sign of a change: another process may have written to the journal."""
 EMPTY_NOTE = "No changes or incidents yet. Each will appear here, with what clients got."
 MAX_TITLE_SHARE = 0.4
-"""Of the width, if the results need the rest."""
+"""The share of the width that titles get if the results need the rest."""
 
 
 class RecentHistory:
@@ -32,7 +32,7 @@ class RecentHistory:
         self, owner: DOMNode, feed: SnapshotFeed, folder: Path, cluster: str, redraw: Callable[[], None]
     ) -> None:
         self.revision = 0
-        """Changes with the entries."""
+        """A number that changes whenever the entries do."""
         self._owner = owner
         self._feed = feed
         self._redraw = redraw
@@ -69,7 +69,10 @@ class RecentHistory:
         return text if entry.change.outcome is Outcome.DONE else f"{text}: {entry.result}"
 
     def draw(self, width: int, height: int) -> list[Content]:
-        """Time, symbol, who did what and why, and the result. An event is wrapped with the lines that are left."""
+        """Draw a line for each entry: time, symbol, who did what and why, and the result.
+
+        An entry without a result is wrapped, if lines are left.
+        """
         problem = draw_warning(self._history.problem, width).split("\n")[:1] if self._history.has_failed else []
         entries = self._list_entries()[: height - len(problem)]
         if not entries:
@@ -106,7 +109,7 @@ class RecentHistory:
         self._redraw()
 
     def _list_entries(self) -> Sequence[HistoryEntry]:
-        """The newest first; in a replay, only those before its moment."""
+        """Return the entries, the newest first; in a replay, only those before its moment."""
         if not self._feed.is_replay:
             return self._entries
         return [entry for entry in self._entries if entry.at <= self._feed.newest_snapshot_time]

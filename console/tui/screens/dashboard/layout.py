@@ -4,22 +4,25 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 TIERS = ("balancer", "app", "replica_set")
-"""The path of a request."""
+"""The tiers in the order in which a request passes them."""
 FIXED_LINES = 4
-"""Header, verdict, the recent incident, and the keys."""
+"""The lines that are always taken: header, verdict, the recent incident, and the keys."""
 FRAME_HEIGHT = 2
 MIN_TITLE_WIDTHS = {"balancer": 27, "replica_set": 36}
 FURTHER_SERVER_COLUMNS_WIDTH = 12
-"""The response time and the sessions get free room first."""
+"""The width of the servers' response time and sessions, which get free room first."""
 MIN_CHART_HEIGHT = 4
 MIN_WIDTH_FOR_HOSTS_BESIDE_HISTORY = 180
 MIN_SELECTION_HEIGHT = 5
 USUAL_SELECTION_HEIGHT = 13
-"""The facts of a node fill it, and a card can take its lines. It grows only in a high terminal."""
+"""The height of the selected node's panel, which its facts fill.
+
+A card can take these lines. The panel grows only in a high terminal.
+"""
 MAX_SELECTION_HEIGHT = 18
 MAX_NARROW_SELECTION_HEIGHT = 8
 MIN_NARROW_ROOM_FOR_HISTORY = 8
-"""With fewer lines, the last change is shown below the verdict instead."""
+"""The room from which a narrow screen has the history. With less, the last change is shown below the verdict."""
 
 
 class PanelSize(NamedTuple):
@@ -46,7 +49,10 @@ def compute_tier_widths(width: int, essential: Mapping[str, int]) -> dict[str, i
 def compute_tier_heights(
     height: int, lines: Mapping[str, int], spares: Mapping[str, int], *, side_by_side: bool
 ) -> dict[str, int]:
-    """A quarter of the terminal is kept free for the card, notices and the tour."""
+    """Return the height of each tier, and of all as `tiers`.
+
+    A quarter of the terminal is left for card, notices and tour.
+    """
     room = height - FIXED_LINES - height // 4
     if side_by_side:
         return dict.fromkeys((*TIERS, "tiers"), min(max(lines.values()), room, max(8, height * 2 // 5)))
@@ -66,11 +72,11 @@ def share_lines(room: int, lines: Mapping[str, int], spares: Mapping[str, int]) 
 def compute_panel_heights(
     room: int, lines: Mapping[str, int], *, wide: bool, is_beside: bool = False, taken: int = 0
 ) -> dict[str, int]:
-    """The parts below the tiers, from the lines of their contents.
+    """Return the heights of the parts below the tiers, from the lines of their contents.
 
     The card and NOW take their lines from the selected node and the charts, so that the other parts keep their places.
-    Only when those are used up, the hosts and then the history give way. `is_beside`: these two are side by side.
-    `taken`: the lines that notices and the tour have for a while, which the last part gives up.
+    Only when those are used up, the hosts and then the history give way. With `is_beside`, these two are side by side.
+    `taken` is the number of lines that notices and the tour have for a while, which the last part gives up.
     """
     border = FRAME_HEIGHT if wide else 1
     heights = {}

@@ -35,19 +35,22 @@ MIN_SPARKLINE_WIDTH = 4
 CHART_MARKER_EVENT_KINDS = ("admin", "weight", "reload", "primary", "config", "lease")
 """The kinds of events that are marked below the graphs: changes by operators, and new Primaries."""
 HEALTHY_REDRAWS_PER_SPAN = 45
-"""How often the trends of a healthy cluster change, every 20 s for 15 minutes: the bytes count on a slow line."""
+"""How often the trends of a healthy cluster are drawn in one period: every 20 s for 15 minutes.
+
+It is rare because each drawing costs bytes on a slow connection.
+"""
 MAX_GRAPH_HEIGHT = 7
 GRAPH_LABEL_WIDTH = len(" response time unknown")
 ENLARGED_CHART_COLUMNS = 2
 CHART_MARGIN_HEIGHT = 2
-"""The title and the time axis."""
+"""The lines of a chart's title and time axis."""
 MIN_ENLARGED_CHART_HEIGHT = 2
 NO_DOMAIN_LABEL = "no domain"
 SERVER_GRID_TITLE = "SERVERS BY FAILURE DOMAIN"
 
 
 def draw_trends(feed: SnapshotFeed, width: int, height: int) -> PanelContent:
-    """Requests, errors, response time and lag; a flat one has one row, and the others share the rest."""
+    """Draw graphs of requests, errors, response time and lag. A flat one has one row, and the others share the rest."""
     if not (samples := feed.chart_samples):
         return "", []
     span_s = feed.charts.fit_span_s(samples)
@@ -117,7 +120,7 @@ def draw_axis(feed: SnapshotFeed, span_s: float, width: int) -> list[Cell]:
 
 
 def _draw_graph(curve: Series, now_s: float, width: int, height: int) -> list[Content]:
-    """A line chart behind a bracket from 0 to its highest value. That is at the left, below the current one."""
+    """Draw a line chart from 0 to its highest value. At its left are the current value, and the highest below it."""
     labels = [draw_line(Cell(f" {curve.title} ", styles.MUTED), format_latest_value(curve))]
     if height > 1:
         labels.append(draw_line(Cell(f"   max {format_number(max(curve.known_values))}", styles.MUTED)))

@@ -60,7 +60,7 @@ class DashboardParts:
 
     def __init__(self, screen: NodesView, feed: SnapshotFeed, journal_folder: Path) -> None:
         self.driver: RunbookDriver | None = None
-        """None as long as no runbook can have been started, and in a replay."""
+        """The driver of runbooks; None as long as no runbook can have been started, and in a replay."""
         self.offers_errors = False
         """Whether the card is about a fault, and logs can be read."""
         self.offers_step = False
@@ -95,7 +95,10 @@ class DashboardParts:
 
     @property
     def key_titles(self) -> dict[str, str]:
-        """The rollback of a repair is not advertised."""
+        """The titles that differ in the key bar, by command; an empty one hides its key.
+
+        The key for a rollback is hidden after a repair, and during a fault.
+        """
         titles = self._enlargement_titles | self._selection_titles
         run = self._feed.run
         is_repair = run is not None and run.plan.effect.returns_to_service
@@ -105,7 +108,7 @@ class DashboardParts:
         return draw_verdict(self._feed, width, has_card=True)
 
     def fill_tables(self, snapshot: Snapshot) -> None:
-        """The tiers follow every snapshot, and the hosts of a calm cluster only some."""
+        """Show a snapshot in the tables. The tiers follow every snapshot, and the hosts of a calm cluster only some."""
         previous_key = self._redraw_key
         self._redraw_key = make_redraw_key(self._feed)
         for tier in TIERS if self._redraw_key == previous_key else TABLE_BUILDERS:
@@ -186,7 +189,7 @@ class DashboardParts:
         )
 
     def open_main_action(self, action: str) -> None:
-        """Open its plan for the selected row, or say why there is none."""
+        """Open the plan of a main action for the selected row, or say why there is none."""
         snapshot = self._feed.snapshot
         if snapshot is None or not self._feed.connected:
             return
@@ -209,7 +212,7 @@ class DashboardParts:
 
     @property
     def _enlargement_titles(self) -> dict[str, str]:
-        """An enlarged part has the keys that apply to it. A narrow key bar has no room to offer the enlargement."""
+        """The titles of the keys for an enlarged part. A narrow key bar has no room to offer the enlargement."""
         if not self.enlarged_part:
             title = "enlarge" if self._screen.has_class("wide") else ""
             return {"dashboard.enlarge": title, "dashboard.next": "", "dashboard.period": ""}
@@ -239,7 +242,7 @@ class DashboardParts:
         return FRAME_HEIGHT if self._screen.has_class("wide") else 1
 
     def _arrange_tiers(self, snapshot: Snapshot) -> dict[str, int]:
-        """Set their widths, and return their heights."""
+        """Set the widths of the tiers, and return their heights."""
         screen = self._screen
         width, height = screen.size
         widths = compute_tier_widths(width, self._essential_widths) if screen.has_class("wide") else {}
@@ -303,7 +306,10 @@ class DashboardParts:
         tips_hint = make_key_hint(self._get_key("view.findings"), f"findings ({tips})") if tips else ()
 
         def draw_third_line(width: int) -> list[Content]:
-            """Tables without a frame have no room to explain their mark. Tips are only counted, where there is room."""
+            """Draw the recent past, with the legend of the change mark, and the number of tips if there is room.
+
+            The legend is here because tables without a frame have no room for it.
+            """
             if not has_marks and not tips:
                 return draw_recent_past(feed, width, key, last_change)
             notes = draw_line(" ", *CHANGE_LEGEND, " ") if has_marks else Content("")

@@ -16,7 +16,7 @@ lazy from console.tui.runbook_driver import RunbookDriver
 
 PROGRESS_BAR_WIDTH = 12
 DRAIN_RATE_WINDOW_S = 60.0
-"""The estimate uses the rate of this period."""
+"""The period from whose rate the remaining time of a drain is estimated."""
 
 
 def _draw_current_run(feed: SnapshotFeed, driver: RunbookDriver | None, width: int) -> list[Content]:
@@ -39,7 +39,7 @@ def _draw_current_run(feed: SnapshotFeed, driver: RunbookDriver | None, width: i
 
 
 def _draw_progress(feed: SnapshotFeed, run: Run, width: int) -> list[Content]:
-    """Its title, the current step with a bar, its newest event, and the sessions that are left."""
+    """Draw the title of a run, its current step with a bar, its newest event, and the sessions that are left."""
     total = len(run.plan.steps)
     needs_answer = bool(run.events and run.events[-1].choices)
     key = Cell(" answer needed: R ", styles.ALERT) if needs_answer else Cell("R opens it", styles.MUTED)

@@ -29,10 +29,10 @@ lazy from console.tui.runbook_driver import RunbookDriver
 lazy from console.tui.screens.dashboard.parts import DashboardParts
 
 WIDE_LAYOUT_MIN_WIDTH = 120
-"""From this width the tiers are side by side, in frames."""
+"""The width from which the tiers are side by side, in frames."""
 LOADING_TIMER_INTERVAL_S = 1.0
 SHOW_LOADING_TIME_AFTER_S = 3.0
-"""From this time the status line shows how long the first snapshot has taken."""
+"""The time after which the status line shows how long the first snapshot has taken."""
 LOADING_MESSAGE = (
     "Loading the cluster file and its plugins, then reading the state of every node. Nodes that do not answer are "
     "shown as unknown, with the reason. Press 0 then to test every connection."
@@ -57,7 +57,7 @@ class Dashboard(NodesView):
         self._key_state: object = None
         """What the key bar depends on, apart from the focus; an idle dashboard does not draw it again."""
         self._other_runs = [""]
-        """The run that holds the lease."""
+        """The run that holds the lease, then the unfinished runs of the team. A change of these updates the notices."""
 
     def compose(self) -> ComposeResult:
         """Header, status line and keys; the rest follows with the first snapshot."""
@@ -102,7 +102,10 @@ class Dashboard(NodesView):
         self._feed.set_paused(False)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Before the first snapshot allow only help and quit; `progress` and `reverse` need a run."""
+        """Whether an action is enabled: before the first snapshot only help and quit.
+
+        Progress and rollback need a run.
+        """
         if not self._is_built:
             return action in ("help", "request_quit")
         if action == "open_main_action":
@@ -135,7 +138,7 @@ class Dashboard(NodesView):
             self._enlarge(self.current_table.id)
 
     def action_clear_filters_and_marks(self) -> bool:
-        """Without any, show all panels again; returns False if there was nothing to do."""
+        """Clear filters and marks, or without any, show all panels again. Return False if there was nothing to do."""
         if super().action_clear_filters_and_marks():
             return True
         was_enlarged = self._is_enlarged
@@ -177,7 +180,10 @@ class Dashboard(NodesView):
         return self.focused
 
     def _enlarge(self, part: str) -> None:
-        """Without a part, show all. The focus is always on a visible part, so that no key acts on a hidden row."""
+        """Enlarge a part, or show all if none is given.
+
+        The focus stays on a visible part: no key acts on a hidden row.
+        """
         self._parts.enlarged_part = part
         self.query_one("#trends").can_focus = part == "trends"
         self._arrange()
@@ -218,7 +224,7 @@ class Dashboard(NodesView):
         redraw_text_blocks(self, "standing", "before")
 
     def _draw_placeholder(self, width: int) -> list[Content]:
-        """Until the first snapshot: the last known state with its age, or an explanation."""
+        """Draw what is shown until the first snapshot: the last known state with its age, or an explanation."""
         if self._feed.is_replay:
             return []
         state = self._last_state
@@ -246,7 +252,7 @@ class Dashboard(NodesView):
             self._parts.arrange()
 
     def _draw_header(self, _: int) -> list[Content]:
-        """Until the first snapshot, which brings the header of all screens."""
+        """Draw the header that is shown until the first snapshot brings the header of all screens."""
         return [draw_line(Cell(" Watchkeeper  ", styles.KEY_HINT), Cell(self._cluster, "bold"))]
 
     def _draw_status(self, width: int) -> list[Content]:

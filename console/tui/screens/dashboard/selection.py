@@ -62,7 +62,7 @@ def _list_keys(snapshot: Snapshot, selected: str, keymap: Keymap, named: Sequenc
 
 
 def _draw_fact(fact: Fact, label_width: int, width: int) -> list[Content]:
-    """The last value is wrapped if it is a text. A bar loses its picture where that has no room."""
+    """Draw one fact. If it is too long, its last value is wrapped; a usage loses its bar instead."""
     label = Cell(pad_to_width(f" {fact.label} ", label_width + 1), styles.MUTED)
     values = [value for value in fact.values if value != ""]
     *first, last = [make_cell(value) for value in values] or [Cell("")]

@@ -31,9 +31,12 @@ from console.tui.widgets.symbols import SYMBOL_BY_STATUS_LEVEL, format_status
 from console.tui.widgets.table_data import Column, LazyRows, Row, TableData, list_row_keys
 
 MIN_SERVERS_FOR_GRID = 200
-"""From this number of application servers on, only those that differ have rows; all are shown as one character."""
+"""The number of servers from which only those that differ have rows, and each is one character in a grid."""
 MAX_ROWS_BELOW_ONE_LINE = 8
-"""The title of a longer table needs a line of its own, for the number of rows that are not visible."""
+"""The most rows for which title and headings share one line.
+
+The title of a longer table needs a line of its own, for the number of rows that are not visible.
+"""
 MAX_NAME_WIDTH = 28
 BACKENDS_TITLE = "backends"
 MAX_BACKENDS_WIDTH = 20
@@ -69,7 +72,7 @@ COLUMN_BY_TITLE = {
         Column("disk", USAGE_METER_WIDTH, align_right=True, priority=7),
     )
 }
-"""Each is as wide as its widest possible value, so that none moves when a state or a number changes."""
+"""The columns of the tiers. Each is as wide as its widest value can be, so that none moves when a value changes."""
 
 
 def make_server_table(snapshot: Snapshot) -> TableData:
@@ -87,7 +90,10 @@ def make_server_table(snapshot: Snapshot) -> TableData:
 
 
 def _name_backends(data: TableData, snapshot: Snapshot) -> TableData:
-    """Backends that all servers share are named in the frame, so their column is needed only without one."""
+    """Return the table with its column of backends sized, and with the backends that all servers share in its frame.
+
+    Such backends make the column less important: it is needed only without a frame.
+    """
     sets = list_backend_sets(snapshot) if snapshot.managed_balancers else set()
     common = min(sets) if len(sets) == 1 else ""
     names = {name for balancer in snapshot.balancers for name in balancer.backend_names}
@@ -127,7 +133,7 @@ TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
     "replica_set": make_member_table,
     "node": make_node_table,
 }
-"""By tier."""
+"""The function that makes the table of each tier."""
 
 
 def _make_table(table: TierTable, title: str, summary: Phrase, name_width: int, empty_text: str) -> TableData:
@@ -145,7 +151,10 @@ def _make_table(table: TierTable, title: str, summary: Phrase, name_width: int, 
 
 
 def _choose_name_width(names: list[str], usual_limit: int) -> int:
-    """Long names are cut off, unless two would then look the same, as `mongo-repl-1` and `mongo-repl-2` do."""
+    """Return the width of the names. Long ones are cut off, unless two would then look the same.
+
+    That would happen to `mongo-repl-1` and `mongo-repl-2`.
+    """
     longest = max([4, *map(cell_len, names)])
     if longest <= usual_limit:
         return longest

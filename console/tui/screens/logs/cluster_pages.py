@@ -32,11 +32,11 @@ COLUMNS = (
     Column("message", 42, expands=True),
 )
 MAX_ROWS = 300
-"""More would take so long to draw that keys have to wait. A filter searches all groups."""
+"""The most groups that are listed; more would take so long to draw that keys have to wait. A filter searches all."""
 
 
 class ClusterPage(LogPage):
-    """Shows each node as soon as it has answered."""
+    """A page about the logs of all nodes, which shows each node as soon as it has answered."""
 
     buffer: ErrorBuffer | LineBuffer
 
@@ -62,7 +62,7 @@ class ClusterPage(LogPage):
 
 
 class LinesPage(ClusterPage):
-    """One line for each entry, the oldest first."""
+    """A page with one line for each entry, the oldest first."""
 
     buffer: LineBuffer
 
@@ -90,7 +90,7 @@ class LinesPage(ClusterPage):
 
 
 class ErrorsPage(ClusterPage):
-    """One row for each group. The rows are sorted while the nodes first answer, and then keep their places."""
+    """A table with one row for each group of errors. Rows are sorted while the nodes first answer, and then stay."""
 
     buffer: ErrorBuffer
 
@@ -98,7 +98,7 @@ class ErrorsPage(ClusterPage):
         super().__init__(feed, "Errors", sample, problems_only=True)
         self.buffer = ErrorBuffer(DEFAULT_PERIOD_S)
         self.errors: dict[str, ErrorSummary] = {}
-        """Those in the table, by the keys of their rows."""
+        """The groups in the table, by the keys of their rows."""
         self.keeps_order = False
         self._fault_onset = fault_onset
 
@@ -127,14 +127,20 @@ class ErrorsPage(ClusterPage):
         return TableData("ERRORS", summary, COLUMNS, rows, cluster_logs.describe_empty_result(noun, self.reader))
 
     def _place_rows(self, current: dict[str, ErrorSummary], cursor: int) -> None:
-        """Further groups are added at the end. A group that has expired stays while the cursor is on or below it."""
+        """Take the current groups, and keep the order of the rows if that is wanted; new groups then go to the end.
+
+        A group that has expired stays while the cursor is on or below it.
+        """
         shown = self.errors if self.keeps_order else {}
         kept = {key: error for row, (key, error) in enumerate(shown.items()) if row <= cursor or key in current}
         self.errors = kept | current
 
 
 def _make_cells(error: ErrorSummary, now: datetime) -> tuple[Cell, ...]:
-    """New errors are bold; old and routine rows are dim. A start of mongod alone logs a dozen warnings."""
+    """Return the cells of a group. New errors are bold; old and routine ones are dim.
+
+    A start of mongod alone logs a dozen routine warnings.
+    """
     mark, level, *texts = cluster_logs.list_error_cells(error, now)
     if not error.is_new or error.newest.is_routine:
         return tuple(Cell(text, styles.MUTED) for text in (mark, level, *texts))

@@ -16,7 +16,7 @@ MAX_LINES = 2000
 
 
 class GroupScreen(OutputScreen):
-    """The newest entry first. The page does not change while it is open."""
+    """The entries of a group, the newest first. The page does not change while it is open."""
 
     key_scope = "raw"
 

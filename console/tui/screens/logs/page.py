@@ -19,7 +19,7 @@ class LogPage:
         """The time of the last answer."""
         self.has_changed = True
         self.problems_only = False
-        """Show only errors and warnings."""
+        """Whether only errors and warnings are shown."""
         self._feed = feed
 
     async def read(self, *, follow: bool) -> None:
@@ -31,7 +31,7 @@ class LogPage:
         return ()
 
     def list_details(self) -> list[Cell]:
-        """Its part of the status line."""
+        """Return the page's part of the status line."""
         raise NotImplementedError
 
     def draw_missing(self, width: int) -> list[Content]:

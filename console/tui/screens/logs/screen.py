@@ -29,9 +29,9 @@ from console.watch.inspection import logs, node_logs
 from console.watch.inspection.cluster_logs import choose_nodes
 
 DRAW_INTERVAL_S = 0.25
-"""Answers within this time are drawn together."""
+"""How often new answers are drawn; those within this time are drawn together."""
 NOTES_HEIGHT_DIVISOR = 4
-"""What is missing takes at most one of so many parts of the height."""
+"""The notes on what is missing take at most the height divided by this number."""
 
 
 class LogScreen(OutputScreen):
@@ -57,7 +57,10 @@ class LogScreen(OutputScreen):
         self._is_following = False
 
     def compose_body(self) -> ComposeResult:
-        """Notes on all nodes are at the bottom: they come and go, and must not move the rows."""
+        """Yield the table, the pager and the notes.
+
+        These are at the bottom: they come and go, and must not move rows.
+        """
         yield self._table
         yield self._pager
         yield TextBlock(self._draw_selected_error, id="whole")
@@ -135,7 +138,7 @@ class LogScreen(OutputScreen):
         self._start_reading()
 
     def action_search(self) -> None:
-        """The log of one node is searched; those of all nodes are filtered."""
+        """Ask for a text to find in the log of one node, or for a filter on the logs of all nodes."""
         if self._page is self._service:
             super().action_search()
         else:
@@ -180,7 +183,7 @@ class LogScreen(OutputScreen):
 
     @property
     def _is_paused(self) -> bool:
-        """Followed lines stay as they are while the operator reads further up."""
+        """Whether the followed lines stay as they are, because the operator reads further up."""
         return self._is_following and bool(self._shown_lines) and not self._pager.is_at_end
 
     def _open_page(self, page: LogPage) -> None:

@@ -15,7 +15,7 @@ from console.watch.inspection.logs import DEFAULT_LINE_COUNT, FOLLOW_INTERVAL_S,
 
 
 class ServicePage(LogPage):
-    """Its lines have no age limit, so it also shows why a service ended long ago."""
+    """The last lines of a service log. They have no age limit, so they also show why a service ended long ago."""
 
     def __init__(self, feed: SnapshotFeed, node: str) -> None:
         super().__init__(feed, f"{node}: service log")

@@ -48,7 +48,10 @@ LIST_ACTION_BY_KEY = {
 
 
 class ActionMenu(ModalScreen[str | None]):
-    """Returns the name of an action to plan; this changes nothing. Only keys change the list and the selection."""
+    """A menu that returns the name of an action to plan; this changes nothing.
+
+    Only keys change the list and the selection, so that a new snapshot moves nothing.
+    """
 
     BINDINGS = make_bindings("menu", "everywhere")
     key_scope: ClassVar[str] = "menu"
@@ -193,7 +196,7 @@ class ActionMenu(ModalScreen[str | None]):
         return self._offers.index((fixes or harmless)[0]) if harmless else None
 
     async def _read_and_check(self) -> None:
-        """Services and spares are read rarely, but decide which actions are available."""
+        """Read the targets, and check the actions again: services and spares are read rarely, but decide the result."""
         await self._feed.session.refresh_nodes(*self._targets)
         self._check_actions()
 

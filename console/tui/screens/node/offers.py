@@ -15,7 +15,7 @@ from console.change.values.action import Action, ParameterValue
 from console.session import Session
 
 MIN_DESCRIPTION_QUERY_LENGTH = 4
-"""A shorter text begins a word in nearly every description."""
+"""The length from which a text is also sought in descriptions. A shorter one begins a word in nearly all of them."""
 
 
 def list_available_actions(session: Session, targets: tuple[str, ...]) -> list[Action]:
@@ -61,7 +61,10 @@ def find_unavailable_reason(
     values: Mapping[str, ParameterValue] = MappingProxyType({}),
     data_wait: FreshDataWaiter | None = None,
 ) -> str | None:
-    """The first reason why an action is unavailable for these targets; empty if it is available; None: no data yet."""
+    """Return the first reason why an action is unavailable for these targets.
+
+    The text is empty if the action is available. None means that the data has not arrived yet.
+    """
     if session.read_only:
         return session.journal_problem
     if action == "end-operation" and not values:  # the next screen lists the operations

@@ -30,7 +30,7 @@ from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_
 from console.tui.widgets.symbols import format_outcome
 
 WIDE_LAYOUT_MIN_WIDTH = 120
-"""From this width the charts are beside the text."""
+"""The width from which the charts are beside the text."""
 CHART_HEIGHT_BY_IS_WIDE = {True: 5, False: 3}
 """The height of a chart beside the text, and between the text."""
 MAX_RECENT_ITEMS = 8
@@ -57,7 +57,7 @@ class DetailScreen(View[None]):
         """The last run that had ended when the journal was read."""
 
     def compose(self) -> ComposeResult:
-        """Charts are on the right of a wide screen, and between facts and events on a narrow one."""
+        """Yield the parts. Charts are on the right of a wide screen, and between facts and events on a narrow one."""
         yield from compose_header(self._feed, f"{self._node_name}, {NODE_LABEL_BY_TIER[self._tier]}")
         with VerticalScroll(id="page", classes="framed"), Container(id="sides"):
             with Container(id="side"):

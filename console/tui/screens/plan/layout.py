@@ -77,7 +77,7 @@ class ChangeLayout(Vertical):
         return room
 
     def follow_cluster(self) -> None:
-        """Like `show_cluster`, but not for every new rate of a calm cluster."""
+        """Draw the newest states like `show_cluster`, but not for every new rate of a calm cluster."""
         if make_redraw_key(self._feed) != self._redraw_key:
             self.show_cluster()
 
@@ -99,7 +99,10 @@ class ChangeLayout(Vertical):
             self._trends.set_content(lambda width: draw_trends(feed, width, height), (make_chart_key(feed), height))
 
     def _draw_legend(self, _: int) -> list[Content]:
-        """The cells keep the current states and their widths, so the expected states have a line of their own."""
+        """Draw the expected states.
+
+        They have a line of their own, because the cells keep the current states and widths.
+        """
         if not self._marks.transitions:
             return []
         symbol = Cell(f" {PLANNED_ROW_SYMBOL} ", "$accent")

@@ -22,7 +22,7 @@ from console.tui.widgets.styled_text import draw_line, draw_note
 
 
 class ParameterFields(Vertical):
-    """First what the action changes, from its current values; then the other parameters."""
+    """The fields of a plan: first the values that the action changes, then its other parameters."""
 
     def __init__(self, session: Session, action: str, target: str, values: Mapping[str, ParameterValue]) -> None:
         super().__init__(id="parameters")
@@ -130,7 +130,10 @@ class ParameterFields(Vertical):
                 widget.show(setting)
 
     def _compose_with_current_values(self) -> None:
-        """They have only now been read. The defaults that the fields showed until now were not chosen."""
+        """Build the fields again, because the current values have only now been read.
+
+        The defaults that the fields showed until now were not chosen by the operator, so they are dropped.
+        """
         defaults = {parameter.name: parameter.format_value(parameter.default) for parameter in self._action.parameters}
         self._values = {name: value for name, value in self._values.items() if value != defaults.get(name)}
         self.refresh(recompose=True)
@@ -165,7 +168,7 @@ class SettingField(Horizontal):
             self.on_input_blurred()
 
     def on_input_blurred(self) -> None:
-        """An emptied field means no change."""
+        """Show again what the value will be, unless one was typed: an emptied field means no change."""
         if self._input.value.strip() in ("", self._prefilled):
             self._prefilled = self.parameter.format_current_value(self._setting.next_value)
             with self._input.prevent(Input.Changed):

@@ -16,10 +16,11 @@ from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import TableData, list_row_keys
 
 PLAN_HEIGHT = 24
-"""A plan is written for a terminal of this height, so the tiers get only the lines beyond it."""
+"""The height of the terminal for which a plan is written. The tiers get only the lines beyond it."""
 MIN_TIER_HEIGHT = 4
+"""The lines for three nodes of a tier without a frame."""
 MIN_FRAMED_HEIGHT = 6
-"""Both show three nodes."""
+"""The lines for three nodes of a tier in a frame."""
 
 
 class ChangeTiers(Container):
@@ -31,14 +32,17 @@ class ChangeTiers(Container):
             table.can_focus = False  # Tab belongs to the form
         super().__init__(*self._tables.values(), id="tiers")
         self._target_tier = "app"
-        """It stays the same during the stages of a runbook that have no target."""
+        """The tier of the marked rows. It stays the same during the stages of a runbook that have no target."""
 
     @property
     def is_side_by_side(self) -> bool:
         return self.display and self.has_class("side-by-side")
 
     def show(self, snapshot: Snapshot, marks: ChangeMarks, *, is_running: bool) -> None:
-        """A running change has no form, so even the smallest terminal has room for its tier."""
+        """Show the tiers that fit.
+
+        A running change has no form, so even the smallest terminal has room for its tier.
+        """
         width, height = self.app.size
         room = max(height - PLAN_HEIGHT, height // 4 if is_running else 0)
         self.display = room >= MIN_TIER_HEIGHT
@@ -60,7 +64,7 @@ class ChangeTiers(Container):
                 table.show(contents[tier])
 
     def _compute_heights(self, contents: Mapping[str, TableData], room: int) -> dict[str, int]:
-        """Of the tiers that are shown: side by side, below each other, or only that of the target."""
+        """Return the heights of the tiers to show: side by side, below each other, or only that of the target."""
         lines = {tier: data.measure_height(is_framed=self.is_side_by_side) for tier, data in contents.items()}
         if self.is_side_by_side:
             on_dashboard = compute_tier_heights(self.app.size.height, lines, {}, side_by_side=True)

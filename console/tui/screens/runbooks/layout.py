@@ -20,7 +20,7 @@ from console.tui.widgets.symbols import format_status
 
 
 class RunbookLayout(Vertical):
-    """Its parts depend only on the size of the terminal, so nothing moves from one stage to the next."""
+    """The parts of a runbook's screen. They depend only on the size of the terminal, so no stage moves them."""
 
     def __init__(self, feed: SnapshotFeed, *page_parts: Widget) -> None:
         super().__init__()
@@ -42,12 +42,12 @@ class RunbookLayout(Vertical):
         self.widen_page(self._needs_wide_page)
 
     def widen_page(self, is_needed: bool) -> None:
-        """Details have tables and commands, so on a narrow terminal they also get the place of the stages."""
+        """Give the page the place of the stages on a narrow terminal, if needed: details have tables and commands."""
         self._needs_wide_page = is_needed
         self.stages.display = not is_needed or self.app.size.width >= WIDE_LAYOUT_MIN_WIDTH
 
     def show_cluster(self, marks: ChangeMarks) -> None:
-        """The tiers if they fit side by side; else their nodes in one line."""
+        """Show the tiers if they fit side by side, or else their nodes in one line."""
         self._marks = marks
         width, height = self.app.size
         has_room = width >= WIDE_LAYOUT_MIN_WIDTH and height >= PLAN_HEIGHT + MIN_FRAMED_HEIGHT
@@ -59,7 +59,7 @@ class RunbookLayout(Vertical):
             self._tiers.show(self._feed.snapshot, marks, is_running=False)
 
     def show_titles(self, title: str, subtitle: str = "") -> None:
-        """The texts in the frame of the page."""
+        """Set the texts in the frame of the page."""
         self._frame.border_title = draw_line(Cell(title, styles.BOLD))
         self._frame.border_subtitle = draw_line(Cell(subtitle, styles.MUTED)) if subtitle else None
 

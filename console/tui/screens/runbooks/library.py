@@ -35,7 +35,7 @@ MIN_TABLE_HEIGHT = 5
 
 
 class RunbooksScreen(View[None]):
-    """Choose a runbook to read, or an approval to answer."""
+    """The screen on which the operator chooses a runbook to read, or an approval to answer."""
 
     AUTO_FOCUS = "#shelf"
     key_scope = "runbooks"
@@ -47,7 +47,7 @@ class RunbooksScreen(View[None]):
         self._runbooks = {name: lists.read_runbook(path, snapshot) for name, path in find_runbooks(config_dir).items()}
         self._unfinished: list[RunbookProgress] = []
         self._durations: dict[str, str] = {}
-        """By name: the duration, estimated from the journal."""
+        """The duration of each runbook by name, estimated from the journal."""
         self._problem = ""
 
     def compose(self) -> ComposeResult:
@@ -74,7 +74,7 @@ class RunbooksScreen(View[None]):
         return self._selected.name if isinstance(self._selected, Runbook) else "runbooks"
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Approvals can be answered, runbooks can be opened."""
+        """Enable `approve` only for a selected approval, and `open` only for any other row."""
         is_approval = isinstance(self._selected, Approval)
         if action in ("approve", "open"):
             return is_approval is (action == "approve")

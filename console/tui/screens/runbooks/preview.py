@@ -75,7 +75,7 @@ class RunbookPreviewScreen(Form[None]):
         values: Mapping[str, str] | None = None,
         reason: str = "",
     ) -> None:
-        """`values` and `reason` are proposals for the form."""
+        """Prepare a new run, or one to resume. `values` and `reason` are proposals for the form."""
         super().__init__()
         self._feed = feed
         self._page = VerticalScroll(TextBlock(self._draw_page, id="text"), id="page", can_focus=True)
@@ -100,7 +100,7 @@ class RunbookPreviewScreen(Form[None]):
         self._estimated_for: dict[str, ParameterValue] | None = None
         """The values for which it was estimated."""
         self.start_requested = False
-        """The run was requested: a second Enter may already be queued."""
+        """Whether the run was requested already: a second Enter may be queued."""
 
     @property
     def runbook_name(self) -> str:
@@ -168,14 +168,17 @@ class RunbookPreviewScreen(Form[None]):
         self._show()
 
     def action_show_options(self) -> None:
-        """They stay visible from now on: a value that is part of the run must not be hidden."""
+        """Show the folded fields. They stay visible from now on: a value that is part of the run must not be hidden."""
         for field in reversed(self._folded_fields.values()):
             field.display = True
             self.set_focus(field.query_one(Input))
         self._show()
 
     def _is_option(self, parameter: ParameterTable) -> bool:
-        """Whether the runbook can start without a look at this field. An action on marked rows has few stages."""
+        """Whether the field of a parameter is folded away, because the runbook can start without a look at it.
+
+        An action on several marked rows folds none.
+        """
         alternatives = {
             name for p in self._runbook.table.parameters if p.required_unless for name in (p.name, *p.required_unless)
         }
@@ -185,13 +188,13 @@ class RunbookPreviewScreen(Form[None]):
 
     @property
     def _folded_fields(self) -> dict[str, Widget]:
-        """By the name of their parameter."""
+        """The fields that are hidden until the operator asks for the options, by the name of their parameter."""
         names = (parameter.name for parameter in self._runbook.table.parameters)
         return {name: field for name in names for field in self.query(f"#field-{name}") if not field.display}
 
     @property
     def manual_topic(self) -> str:
-        """For one action on several targets, that action."""
+        """The name of the runbook, or of its action if it is one action on several targets."""
         return self._runbook.table.stages[0].action if is_batch_runbook(self._runbook) else self._runbook.name
 
     @property
@@ -293,7 +296,7 @@ class RunbookPreviewScreen(Form[None]):
         return ""
 
     def _focus_next_incomplete(self, current: Input) -> None:
-        """Enter on an unknown spare node reads it as a new host."""
+        """Go to the next missing value, or first offer to read an unknown spare node in this field as a new host."""
 
         def use_host(name: str | None) -> None:
             current.value = name or current.value
@@ -315,7 +318,7 @@ class RunbookPreviewScreen(Form[None]):
         return self._runbook.complete_node_names(values, self._feed.session.file.layout)
 
     async def _propose_values(self) -> None:
-        """Once, and only into empty fields: the operator may delete a proposal."""
+        """Fill in the proposed values; once, and only into empty fields, because the operator may delete a proposal."""
         for name, value in (await read_proposals(self._feed.session, self._runbook)).items():
             if not self._values.get(name):
                 self._values[name] = value

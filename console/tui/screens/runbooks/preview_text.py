@@ -89,7 +89,7 @@ class DryRunRefusal(Immutable):
 
     @classmethod
     def from_dry_run(cls, stages: Sequence[DryRunStage]) -> DryRunRefusal | None:
-        """None if no stage would be refused."""
+        """Return where a dry run would stop, or None if no stage would be refused."""
         first = next((number for number, stage in enumerate(stages) if stage.status == "refused"), None)
         return None if first is None else cls(stages[first], tuple(stages[:first]))
 
@@ -107,7 +107,7 @@ class DryRunRefusal(Immutable):
         return f"{verb}, up to stage {format_stage_number(last)}{target}"
 
     def draw_warning(self, width: int) -> list[Content]:
-        """Where it stops and why, what it changes before that, and what stays changed."""
+        """Draw where the run would stop and why, what it changes before that, and what stays changed."""
         stage = self.refused_stage
         if self.first_stage_has_no_plan:
             return [draw_warning(f"Cannot start: {stage.message}", width)]

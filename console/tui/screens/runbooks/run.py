@@ -61,11 +61,14 @@ SCROLL_BINDINGS: list[BindingType] = [
     Binding("up", "app.scroll_page(-1)", show=False),
     Binding("down", "app.scroll_page(1)", show=False),
 ]
-"""The button has the focus, so the page does not get these keys itself."""
+"""The keys that scroll the page. The button has the focus, so the page does not get them itself."""
 
 
 class StageConfirmInput(ConfirmInput):
-    """While it is empty, the key that stops the runbook works, unless the expected name begins with it."""
+    """The confirmation field of a stage.
+
+    While it is empty, the key that stops the runbook works, unless the expected name begins with that key.
+    """
 
     expected_text = ""
 
@@ -130,7 +133,7 @@ class RunbookRunScreen(Screen[None]):
         self._show()
 
     def on_screen_resume(self) -> None:
-        """A second Enter that was meant for a dialog must not confirm the stage below it."""
+        """Ignore keys that were typed ahead: a second Enter for a dialog must not confirm the stage below it."""
         ignore_keys_typed_ahead(self)
 
     @property
@@ -164,7 +167,7 @@ class RunbookRunScreen(Screen[None]):
 
     @property
     def key_titles(self) -> dict[str, str]:
-        """A plan that has not run is not retried."""
+        """The title `refresh` in place of `retry` while a plan is shown, because that plan has not run yet."""
         return {"guided.again": "refresh"} if self._question and self._question.plan else {}
 
     def action_answer(self, choice: OperatorChoice) -> None:
@@ -189,7 +192,7 @@ class RunbookRunScreen(Screen[None]):
             self._driver.submit_answer(question, Answer(choice=choice))
 
     def action_focus_answer(self) -> None:
-        """Enter on the page goes to where the next Enter confirms."""
+        """Move the focus to where the next Enter answers the question."""
         if question := self._question:
             button = self.query_one("#no" if question.is_no_by_default else "#go")
             self.set_focus(self.query_one(ConfirmInput) if question.text_to_type else button, scroll_visible=False)
@@ -328,7 +331,10 @@ class RunbookRunScreen(Screen[None]):
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, full_width: int) -> list[Content]:
-        """Blank lines and the figures so far give way to the stage, so that all of it is visible if it can be."""
+        """Draw the current stage, or the details.
+
+        Blank lines and the figures so far give way if the stage needs the room.
+        """
         width = full_width - 1  # text next to the frame is hard to read
         driver = self._driver
         if self._shows_details:

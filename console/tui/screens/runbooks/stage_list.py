@@ -14,14 +14,14 @@ from console.tui.widgets.styled_text import Cell, draw_line, draw_note
 
 MIN_WIDTH_FOR_NUMBERS = 32
 LINES_AROUND_CURRENT = 2
-"""At each edge: the note that there is more, and a neighbour of the current row."""
+"""The lines kept at each edge of the list: the note that there is more, and a neighbour of the current row."""
 
 
 class StageRow(NamedTuple):
     """A stage, or one target of a stage that has several."""
 
     number: str
-    """Empty for a target."""
+    """The number of the stage; empty for a target."""
     name: str
     status: Cell
     """A symbol, and perhaps a remark after a space."""
@@ -39,7 +39,10 @@ class ListLine(NamedTuple):
 
 
 class StageList(Panel):
-    """A row's lines depend only on its name, so a new state moves nothing. A long list turns by pages."""
+    """The list of stages. A row's lines depend only on its name, so a new state moves nothing.
+
+    A long list turns by pages.
+    """
 
     def __init__(self) -> None:
         super().__init__(id="stages")
@@ -77,7 +80,7 @@ def _wrap_row(row: StageRow, number_width: int, width: int) -> Iterator[ListLine
 
 
 def _draw_list_line(line: ListLine, width: int) -> Content:
-    """The remark is left out where the name needs the room."""
+    """Draw one line of a row. The remark is left out where the name needs the room."""
     row = line.row
     symbol, _, remark = row.status.text.partition(" ")
     is_quiet = row.status.style in (styles.UP, styles.MUTED, styles.INACTIVE)

@@ -24,7 +24,7 @@ OMITTED_CELL = Cell("○ omitted", styles.INACTIVE)
 STOPPED_CELL = Cell("▲ stopped", styles.WARNING)
 UNCHECKED_CELL = Cell("▲ not checked", styles.WARNING)
 STAGE_OUTCOME_CELLS = {"done": DONE_CELL, "skipped": Cell("○ skipped", styles.INACTIVE), "left out": OMITTED_CELL}
-"""By the outcome of a stage; any other outcome is a failure."""
+"""The cell for each outcome of a stage; any other outcome is a failure."""
 ROLLBACK_STAGE_KEY_PREFIX = "back/"
 """The prefix of the key of a stage that rolls back another one."""
 
@@ -134,7 +134,7 @@ def _summarize_targets(key: str, stage: StageTable, progress: RunbookProgress) -
 
 
 def _summarize_results(results: Sequence[DryRunStage]) -> Cell:
-    """The worst prediction for one row. None has the symbol of a stage that is done."""
+    """Return the worst prediction for one row. It never has the symbol of a stage that is done."""
     statuses = {result.status for result in results}
     if "refused" in statuses:
         return Cell("■ refused", styles.DOWN)

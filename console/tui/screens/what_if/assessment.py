@@ -11,7 +11,7 @@ from console.presentation.places import Place, list_places
 
 
 class Assessment(NamedTuple):
-    """All parts are made from the same snapshot, so they cannot disagree."""
+    """The places, failure domains and readiness of one snapshot. All come from it, so they cannot disagree."""
 
     snapshot: Snapshot
     places: Sequence[Place]
@@ -21,7 +21,7 @@ class Assessment(NamedTuple):
 
 
 def make_assessment(snapshot: Snapshot, measured: Sequence[Pause], drills: Sequence[Drill]) -> Assessment:
-    """It touches no screen, so it can run in a thread."""
+    """Assess a snapshot. This touches no screen, so it can run in a thread."""
     readiness = assess_readiness(snapshot, measured, drills)
     return Assessment(
         snapshot, list_places(snapshot), list_failure_domains(snapshot), readiness, join_equal_rows(readiness)

@@ -39,7 +39,7 @@ def draw_place(assessment: Assessment, line: Line, tier: str, width: int) -> Pan
 
 
 def draw_all_tests(assessment: Assessment, name: str, width: int) -> list[Content]:
-    """Those of the row that now has this machine or failure domain, and those of the whole site."""
+    """Draw the tests of the row that now has this machine or failure domain, and those of the whole site."""
     sections = next((present_all_tests(joined) for joined in assessment.losses if name in joined.names), [])
     readiness = assessment.readiness
     common = [present_test(test, test.subject) for test in readiness.common_tests]

@@ -29,7 +29,7 @@ from console.tui.widgets.table_data import Column, Row, TableData
 
 TITLE = "WHAT IF"
 MARGINS_WIDTH = 6
-"""The frame, the cursor, the gaps between the columns and the scroll bar."""
+"""The width of the frame, the cursor, the gaps between the columns and the scroll bar."""
 MIN_NAMES_WIDTH = 11
 MAX_NAMES_WIDTH = 48
 MIN_FAILURE_WIDTH = 30
@@ -39,9 +39,10 @@ FOLDERS_PATTERN = re.compile(r"(?<![\w:/])/[\w./-]+/")
 
 
 class LossesTable(Table):
-    """It has the keys `readiness.*` once more, because the screen gives Enter and Esc to `topology.*`.
+    """The table of what each loss and each reboot would do.
 
-    One widget cannot have both: Textual removes all commands of a key if `keys.toml` moves one of them.
+    It binds the keys `readiness.*` once more, because the screen gives Enter and Esc to `topology.*`. One widget cannot
+    have both: Textual removes all commands of a key if `keys.toml` moves one of them.
     """
 
     BINDINGS: ClassVar[list[BindingType]] = make_bindings("readiness")
@@ -56,7 +57,7 @@ class LossesTable(Table):
         return self._row_by_key.get(self.selected_key or "")
 
     def show_rows(self, joined_rows: Sequence[JoinedRow], summary: Cell) -> None:
-        """A filter also finds the names for which a row has no room."""
+        """Show these rows. A filter also finds the names for which a row has no room."""
         self._row_by_key = {_make_key(joined): joined for joined in joined_rows}
         columns = _fit_columns(joined_rows, self.app.size.width - MARGINS_WIDTH)
         rows = [
@@ -67,7 +68,7 @@ class LossesTable(Table):
 
 
 def draw_tests(assessment: Assessment, joined: JoinedRow, width: int, height: int) -> list[Content]:
-    """The tests that have passed are only counted, unless there is room for all of them."""
+    """Draw the tests of a row. Those that have passed are only counted, unless there is room for all of them."""
     answers = [*list_main_answers(joined), *list_domain_answers(joined, assessment.domains)]
     lines = _draw_answers(answers[: height + 1], width, height)
     passed = _draw_answers(list_passed_answers(joined)[: height + 1], width, height)
@@ -77,13 +78,13 @@ def draw_tests(assessment: Assessment, joined: JoinedRow, width: int, height: in
 
 
 def _make_key(joined: JoinedRow) -> str:
-    """A failure domain may have the name of a machine."""
+    """Return the key of a row. That of a failure domain has a prefix, because a machine may have the same name."""
     first = joined.rows[0].prediction
     return first.name if first.kind == "machine" else f"all of {first.name}"
 
 
 def _fit_columns(joined_rows: Sequence[JoinedRow], room: int) -> tuple[Column, ...]:
-    """The answers get their room first: the panel below has all names, but the names alone answer nothing."""
+    """Return the columns for this room. The answers get theirs first, because the panel below has all names."""
     failure_width = max([MIN_FAILURE_WIDTH, *(cell_len(joined.failure.label) + 2 for joined in joined_rows)])
     reboot_width = max([len(REBOOT_TITLE), *(cell_len(joined.reboot.label) + 2 for joined in joined_rows)])
     longest_name = max((cell_len(joined.format_names(0)) for joined in joined_rows), default=0)
@@ -107,7 +108,10 @@ def _draw_answers(answers: Iterable[Answer], width: int, height: int) -> list[Co
 
 
 def _draw_answer(answer: Answer, width: int, height: int) -> list[Content]:
-    """A long quote loses its folders, and then its middle, so that the advice stays visible."""
+    """Draw an answer with its advice.
+
+    A long one loses its folders, then its middle, so that the advice stays visible.
+    """
     level, text, advice = answer
     symbol = SYMBOL_BY_STATUS_LEVEL[level]
     prefix = Cell(f" {symbol.text} ", symbol.style)

@@ -18,7 +18,7 @@ COLUMN_BY_TIER = {
     "app": Column("server", 22, 48, max_share=0.33),
     "replica_set": Column("member", 8, expands=True),
 }
-"""In the order of a request's path. Each has room for a remark, so that none moves when one appears."""
+"""The columns in the order of a request's path. Each has room for a remark, so that none moves when one appears."""
 TIERS = tuple(COLUMN_BY_TIER)
 PLACE_COLUMNS = {
     "domain": Column("domain", 6, max_share=0.16),
@@ -28,7 +28,7 @@ ARROW_COLUMN = Column("", 2, 2, priority=1)
 MIN_WIDTH_FOR_ARROWS = 90
 MAX_SERVERS_IN_PLACE = 6
 LISTED_SERVER_COUNT = 2
-"""Of more servers in one place, so many are listed, the unusual ones first. A filter finds the others."""
+"""How many servers are listed of a place that has too many, the unusual ones first. A filter finds the others."""
 LEVELS_BY_URGENCY = (StatusLevel.FAILED, StatusLevel.WARNING, StatusLevel.UNKNOWN)
 
 
@@ -49,7 +49,10 @@ class Line(NamedTuple):
 
 
 class PlacesTable(Table):
-    """The selected node has brackets. Where the line has no node of the tier, its failure domain is selected."""
+    """The table of nodes by place. The selected node has brackets.
+
+    Where the line has no node of the selected tier, its failure domain is selected.
+    """
 
     def __init__(self) -> None:
         super().__init__("places", title=TITLE)
@@ -65,7 +68,7 @@ class PlacesTable(Table):
 
     @property
     def line_count(self) -> int:
-        """Without a filter."""
+        """The number of lines without a filter."""
         return sum(1 for _ in _list_lines(self._places, is_complete=False))
 
     def show_places(self, places: Sequence[Place], summary: Status) -> None:
@@ -74,19 +77,19 @@ class PlacesTable(Table):
         self.redraw_places()
 
     def select_tier(self, tier: str) -> None:
-        """Stay on the same line."""
+        """Select the node of another tier on the same line."""
         cursor = self.cursor
         self.tier = tier
         self.redraw_places()
         self.select(cursor)
 
     def toggle_mark(self) -> None:
-        """Only nodes have actions."""
+        """Mark or unmark the selection if it is a node, because only nodes have actions."""
         if self.selected_line and self.selected_line.get_name(self.tier):
             super().toggle_mark()
 
     def redraw_places(self) -> None:
-        """After a change of the selection, the focus, the filter or the width."""
+        """Build the rows again, after a change of the selection, the focus, the filter or the width."""
         lines = _list_lines(self._places, is_complete=bool(self.filter_text or self.problems_only))
         self._line_by_key = {line.get_key(self.tier): line for line in lines}
         labels = _list_labels(self._places)
@@ -119,7 +122,7 @@ def _list_lines(places: Sequence[Place], *, is_complete: bool) -> Iterator[Line]
 
 
 def _shorten(servers: Sequence[PlacedNode]) -> list[PlacedNode]:
-    """Always the same number of lines."""
+    """Return the first servers, the unusual ones first, and a line for the rest: always the same number of lines."""
     unusual = [server for server in servers if server.status.label]
     unusual.sort(key=lambda server: [server.status.severity is not level for level in LEVELS_BY_URGENCY])
     ordered = [*unusual, *(server for server in servers if not server.status.label)]

@@ -37,17 +37,17 @@ from console.tui.widgets.table import Table
 HEADER_AND_KEYS_HEIGHT = 3
 FRAME_HEIGHT = 2
 TABLE_MARGINS_HEIGHT = FRAME_HEIGHT + 1
-"""With the headings of the columns."""
+"""The lines of a table's frame and headings."""
 MAX_NODES_WITHOUT_THREAD = 50
-"""The losses of 1,000 servers take more than 0.1 s, for which no key may wait."""
+"""The most nodes that are assessed in the event loop. 1,000 servers take over 0.1 s, for which no key may wait."""
 REST_FACTOR = 10
-"""After an assessment in a thread, the next one waits so many times as long as that has taken."""
+"""The pause after an assessment in a thread, as a multiple of the time that it has taken."""
 TESTING_CELL = Cell("testing…", styles.CHANGING)
 CHOOSE_NODE_NOTICE = "Actions need one node: select it in the table WHERE EACH NODE IS"
 
 
 class WhatIfScreen(NodesView):
-    """It replaces the views `topology` and `readiness`, and has the keys of both."""
+    """Shows where each node is, and what its loss would do. It has the keys of `topology` and `readiness`."""
 
     AUTO_FOCUS = "#losses"
     key_scope = "topology"
@@ -87,12 +87,12 @@ class WhatIfScreen(NodesView):
 
     @property
     def current_table(self) -> Table:
-        """While a filter is typed, the table that it is for."""
+        """The table with the focus; while a filter is typed, the table that it is for."""
         return self.focused if isinstance(self.focused, Table) else self._prompt_table or self._losses
 
     @property
     def selected_node(self) -> tuple[str, str] | None:
-        """None for a failure domain, and for a row with several nodes."""
+        """The tier and name of the selected node; None for a failure domain, and for a row with several nodes."""
         if line := self._selected_line:
             name = line.get_name(self._places.tier)
             return (self._places.tier, name) if name else None
@@ -138,7 +138,7 @@ class WhatIfScreen(NodesView):
             self._open_text(title, lambda width: list(self._draw_place(line, width)[1]))
 
     def action_open_next_step(self) -> None:
-        """That of the first failed test or the selected node with a finding; otherwise the details."""
+        """Open the next step for a failed test of the row, or for the selected node; without a finding, the details."""
         findings = self._feed.snapshot.findings if self._feed.snapshot else ()
         if joined := self._selected_loss:
             failed = {(t.code, t.subject) for row in joined.rows for t in row.tests if t.result is Result.FAILED}
@@ -164,7 +164,7 @@ class WhatIfScreen(NodesView):
         return self._losses.selected_row if self.current_table is self._losses else None
 
     def _move_along_path(self, step: int) -> Widget:
-        """The tiers of the first table come one after the other, then the second table."""
+        """Move the focus by a step: through the tiers of the first table, then to the second table."""
         position = TIERS.index(self._places.tier) if self.current_table is self._places else len(TIERS)
         position = (position + step) % (len(TIERS) + 1)
         table = self._places if position < len(TIERS) else self._losses
@@ -206,7 +206,10 @@ class WhatIfScreen(NodesView):
             await asyncio.sleep(REST_FACTOR * (time.monotonic() - started_s))
 
     def _prepare_assessment(self, snapshot: Snapshot) -> Callable[[], Assessment]:
-        """A replay knows later incidents too, whose pauses had not been measured at its time."""
+        """Return a function that assesses the snapshot, with the pauses that were measured until its time.
+
+        A replay also knows later incidents, which must not count.
+        """
         incidents = self._feed.tracker.incidents if self._feed.tracker else ()
         earlier = (incident for incident in incidents if incident.started_at <= snapshot.at)
         return partial(make_assessment, snapshot, list_measured_pauses(snapshot, earlier), self._drills)
@@ -222,7 +225,10 @@ class WhatIfScreen(NodesView):
         self._show_selection()
 
     def _arrange(self) -> None:
-        """The heights depend on the terminal and on which nodes exist, but not on their states."""
+        """Set the heights of the tables.
+
+        They depend on the terminal and on which nodes exist, but not on their states.
+        """
         room = self.app.size.height - HEADER_AND_KEYS_HEIGHT
         places_height = min(max(1, self._places.line_count) + TABLE_MARGINS_HEIGHT, room * 2 // 5)
         loss_count = len(self._assessment.readiness.rows) if self._assessment else 0
