@@ -15,6 +15,8 @@ zypper)
   export ZYPP_READONLY_HACK=1
   set -- zypper --non-interactive --no-refresh --xmlout
   "$@" list-updates || exit
+  echo '== dry run'
+  "$@" update --dry-run || true # a conflict or a licence fails the download
   echo '== without holds'
   "$@" list-updates --all || exit
   echo '== holds'

@@ -1,8 +1,9 @@
 """What a host says about its packages: those that are installed, their updates, and whether they need a reboot."""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
+from functools import partial
 
 from msgspec.structs import replace
 
@@ -30,7 +31,8 @@ APT_PATTERN = re.compile(r"^(?:Inst|Conf) ([^\s:]+)\S* (?:\[\S+\] )?\((\S+)", re
 APT_KEPT_BACK_PATTERN = re.compile(r"^The following .* (?:kept back|phasing):\n((?: .*\n)+)", re.MULTILINE)
 DNF_PATTERN = re.compile(r"^(\S+)\.\w+\s+(\d\S*-\S+)\s+\S+ *$", re.MULTILINE)
 """A long name has a line of its own."""
-ZYPPER_PATTERN = re.compile(r'<update (?=[^>]*\bname="([^"]+)")(?=[^>]* edition="([^"]+)")')
+ZYPPER_PATTERN = re.compile(r'<(?:update|solvable) (?=[^>]*\bname="([^"]+)")(?=[^>]* edition="([^"]+)")')
+ZYPPER_NEW_PATTERN = re.compile(r"<to-install>(.*?)</to-install>", re.DOTALL)
 ZYPPER_LOCK_PATTERN = re.compile(r"<name>([^<]+)</name>")
 MAX_NAMED_REASONS = 3
 
@@ -59,8 +61,9 @@ class PendingUpdates(Fact[tuple[PendingUpdate, ...]]):
     def parse(self, result: Completed) -> tuple[PendingUpdate, ...]:
         manager, *parts = SECTION_PATTERN.split(result.stdout)
         sections = dict(zip(parts[::2], parts[1::2], strict=True))
-        read = {"apt-get": _read_apt, "dnf": _read_dnf, "yum": _read_dnf, "zypper": _read_zypper}[manager.strip()]
-        versions, held, known = read(sections)
+        read_dnf = partial(_read_dnf, installed={package.partition(" ")[0] for package in self.installed})
+        readers: dict[str, Reader] = {"apt-get": _read_apt, "dnf": read_dnf, "yum": read_dnf, "zypper": _read_zypper}
+        versions, held, known = readers[manager.strip()](sections)
         updates = [self._make_update(name, version) for name, version in versions.items()]
         for name in known - versions.keys():
             updates.append(PendingUpdate(name=name, state=UpdateState.HELD if name in held else UpdateState.BLOCKED))
@@ -78,6 +81,7 @@ class PendingUpdates(Fact[tuple[PendingUpdate, ...]]):
 
 type Listing = tuple[dict[str, str], set[str], set[str]]
 """The versions that would be installed by name, the names that are held back, and all names with an update."""
+type Reader = Callable[[dict[str, str]], Listing]
 
 
 def _read_apt(sections: dict[str, str]) -> Listing:
@@ -87,20 +91,26 @@ def _read_apt(sections: dict[str, str]) -> Listing:
     return dict(APT_PATTERN.findall(sections["installable"])), held, _split_names(kept_back)
 
 
-def _read_dnf(sections: dict[str, str]) -> Listing:
+def _read_dnf(sections: dict[str, str], installed: Collection[str]) -> Listing:
     """dnf fails at an update that it cannot install, or it leaves it pending. So none is known to be blocked."""
-    versions, without_holds = (
-        dict(DNF_PATTERN.findall(sections[name].partition("\nObsoleting")[0]))
-        for name in ("installable", "without holds")
-    )
-    return versions, set(without_holds), set(without_holds)
+    without_holds = set(_list_dnf_versions(sections["without holds"], installed))
+    return _list_dnf_versions(sections["installable"], installed), without_holds, without_holds
+
+
+def _list_dnf_versions(output: str, installed: Collection[str]) -> dict[str, str]:
+    """The upgrades, and the packages that replace others. dnf lists the latter also if they are installed."""
+    upgrades, _, replacements = output.partition("Obsoleting Packages")
+    new = {name: version for name, version in DNF_PATTERN.findall(replacements) if name not in installed}
+    return new | dict(DNF_PATTERN.findall(upgrades))
 
 
 def _read_zypper(sections: dict[str, str]) -> Listing:
+    """Only its dry run has a package that replaces another."""
     known = {name for name, _ in ZYPPER_PATTERN.findall(sections["without holds"])}
     locks = ZYPPER_LOCK_PATTERN.findall(sections["holds"])
+    new = "".join(ZYPPER_NEW_PATTERN.findall(sections["dry run"]))
     return (
-        dict(ZYPPER_PATTERN.findall(sections["installable"])),
+        dict(ZYPPER_PATTERN.findall(sections["installable"] + new)),
         {name for name in known if _matches(name, locks)},
         known,
     )

@@ -15,6 +15,7 @@ Summary: a sample
 License: none
 BuildArch: noarch
 {requirement}
+{replacement}
 %description
 %files
 """
@@ -106,10 +107,12 @@ class AptHost(PackageHost):
 
 
 class RpmHost(PackageHost):
-    def publish(self, version: str, *names: str, requires: str = "") -> None:
+    def publish(self, version: str, *names: str, requires: str = "", replaces: str = "") -> None:
+        requirement = requires and f"Requires: {requires}"
+        replacement = replaces and f"Obsoletes: {replaces}\nProvides: {replaces} = {version}"
         for name in names:
             spec = self.folder / "sample.spec"
-            spec.write_text(SPEC.format(name=name, version=version, requirement=requires and f"Requires: {requires}"))
+            spec.write_text(SPEC.format(name=name, version=version, requirement=requirement, replacement=replacement))
             places = (f"--define=_topdir {self.folder}/build", f"--define=_rpmdir {self.repository}")
             self.run("rpmbuild", "--quiet", "-bb", *places, spec)
         self.run("createrepo_c", "--quiet", self.repository)
@@ -130,6 +133,17 @@ class DnfHost(RpmHost):
 
     def hold(self, name: str) -> None:
         self.write("etc/dnf/dnf.conf", f"[main]\nskip_if_unavailable=True\nexclude={name}\n")
+
+    def add_needs_restarting(self) -> bool:
+        """Return whether apt has it. Its package is only unpacked, because it cannot be installed beside zypper."""
+        if subprocess.call(["/usr/bin/apt-get", "download", "dnf-plugins-core"], cwd=self.folder):
+            return False
+        self.run("dpkg-deb", "--extract", *self.folder.glob("dnf-plugins-core_*.deb"), "core")
+        modules = self.folder / "core/usr/lib/python3/dist-packages"
+        (modules / "needs_restarting.py").hardlink_to(modules / "dnf-plugins/needs_restarting.py")
+        options = f"--installroot={self.root} --releasever=1 --setopt=pluginpath={modules}"
+        self.wrap("dnf", options, variables=f"PYTHONPATH={modules}")
+        return True
 
 
 class ZypperHost(RpmHost):

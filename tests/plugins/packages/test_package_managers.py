@@ -11,12 +11,14 @@ from msgspec.structs import replace
 
 from console.base.system.waiting import wait_until
 from console.cluster.snapshot.commands import CommandState
+from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.packages import PendingUpdate, UpdatedPart, UpdateState
 from console.ports.protocols.commands import DOWNLOAD_ARGV, SHELL_PROGRAM
+from plugins._commands import facts
 from plugins._commands import port as port_module
 from plugins._commands.port import Commands
 from tests.change.runbook.commands import make_command, make_local_port
-from tests.plugins.packages.hosts import AptHost, DnfHost, PackageHost, ZypperHost
+from tests.plugins.packages.hosts import AptHost, DnfHost, PackageHost, RpmHost, ZypperHost
 
 pytestmark = [
     pytest.mark.thorough,
@@ -97,11 +99,38 @@ async def test_the_proposal_reads_new_lists_and_fails_without_its_repository(hos
     assert (await run_proposal(port))[0] not in (0, None)
 
 
+@pytest.mark.parametrize(("platform", "is_proposed"), [("el9", True), ("al2023", False)])
+async def test_nothing_is_proposed_for_a_system_that_is_locked_to_its_release(
+    port: Commands, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, platform: str, is_proposed: bool
+) -> None:
+    (tmp_path / "os-release").write_text(f'PLATFORM_ID="platform:{platform}"\n')
+    monkeypatch.setattr(facts, "SYSTEM_SCRIPT", facts.SYSTEM_SCRIPT.replace("/etc/", f"{tmp_path}/"))
+    assert bool((await port.inspect_host("app1")).update_command) == is_proposed
+
+
 @pytest.mark.parametrize("kind", [AptHost, ZypperHost])
 async def test_an_update_that_nobody_holds_back_stays_pending(host: PackageHost, port: Commands) -> None:
     host.publish("7.0.2", "plain", requires="absent")
     assert (await run_proposal(port))[0] == 0
     assert await port.read_updates("app1") == (PendingUpdate(name="plain", state=UpdateState.BLOCKED),)
+
+
+@pytest.mark.parametrize("kind", [DnfHost, ZypperHost])
+async def test_a_package_that_replaces_another_is_pending_until_it_is_installed(host: RpmHost, port: Commands) -> None:
+    host.publish("8", "successor", replaces="plain")
+    assert (await run(port, *DOWNLOAD_ARGV))[0] == 0
+    updates = await port.read_updates("app1")
+    assert (await run_proposal(port))[0] == 0
+    assert await port.read_packages("app1") == {"successor 8-1"}
+    assert (updates, await port.read_updates("app1")) == ((PendingUpdate(name="successor"),), ())
+
+
+@pytest.mark.parametrize("kind", [DnfHost])
+async def test_a_replacement_can_be_held_back(host: RpmHost, port: Commands) -> None:
+    host.publish("8", "successor", replaces="plain")
+    host.hold("successor")
+    assert (await run_proposal(port))[0] == 0
+    assert await port.read_updates("app1") == (PendingUpdate(name="successor", state=UpdateState.HELD),)
 
 
 @pytest.mark.parametrize("kind", [AptHost])
@@ -159,6 +188,17 @@ async def test_zypper_says_whether_a_reboot_is_due(host: PackageHost, port: Comm
     assert (await port.ask_reboot_need("app1")).is_passed is False
 
 
+@pytest.mark.parametrize("kind", [DnfHost])
+async def test_needs_restarting_says_whether_a_reboot_is_due(host: DnfHost, port: Commands) -> None:
+    assert await port.ask_reboot_need("app1") is None
+    if not host.add_needs_restarting():
+        pytest.skip("apt cannot download dnf-plugins-core")
+    assert await port.ask_reboot_need("app1") == Verification(True, "needs-restarting found no reason")
+    host.publish("2.28", "glibc")
+    host.run("dnf", "install", "-y", "--refresh", "glibc")
+    assert await port.ask_reboot_need("app1") == Verification(False, "needs-restarting asks for it because of glibc")
+
+
 @pytest.mark.parametrize(
     ("codes", "exit_code", "count"), [("102", 0, 1), ("103 102", 0, 2), ("103 4", 1, 2), ("4", 4, 1)]
 )
@@ -177,9 +217,6 @@ async def test_the_codes_of_zypper_patch(
 @pytest.mark.parametrize(
     ("program", "output", "detail"),
     [
-        ("dnf", "No such command: needs-restarting.", None),
-        ("dnf", "Reboot should not be necessary.", "needs-restarting found no reason"),
-        ("dnf", "  * glibc\n\nReboot is required to fully", "needs-restarting asks for it because of glibc"),
         ("needs-restarting", "  glibc -> 2.17-3\nReboot is required", "needs-restarting asks for it because of glibc"),
         ("needrestart", "NEEDRESTART-VER: 3.6\nNEEDRESTART-KSTA: 1", "needrestart found no reason"),
         (
@@ -192,7 +229,7 @@ async def test_the_codes_of_zypper_patch(
 async def test_the_answers_of_the_other_tools(
     port: Commands, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, program: str, output: str, detail: str | None
 ) -> None:
-    """From their sources. Debian's dnf-plugins-core cannot be installed beside zypper."""
+    """From their sources; the first is that of yum-utils."""
     for name in ("sh", "id", "sed", "env"):
         (tmp_path / name).symlink_to(shutil.which(name))
     (tmp_path / program).write_text(f"#!/bin/sh\necho '{output}'\n")
