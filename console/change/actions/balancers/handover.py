@@ -279,7 +279,7 @@ def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service
 
 
 def _find_held_server_in_use(snapshot: Snapshot, name: str) -> str:
-    """On the load balancers that have its clients; empty if there is none."""
+    """Return a held server that still serves on the peers that have these clients; empty if none does."""
     peers = list_successor_balancers(snapshot, name)
     held = filter(None, (snapshot.find_app_server(hold.target) for hold in snapshot.holds if not hold.stopped))
     return next((server.name for server in held if any(e.serving and e.balancer in peers for e in server.entries)), "")

@@ -33,11 +33,11 @@ from console.cluster.snapshot import Balancer, Health, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 
 MAX_FAILOVER_STATE_AGE_S = 15.0
-"""Longer than for other sources, because one read is several commands on the host."""
+"""The age up to which a failover state counts. It is long, because one read is several commands on the host."""
 
 
 def find_balancer(snapshot: Snapshot, name: str) -> Balancer:
-    """Raises PlanError with the closest name."""
+    """Return the load balancer with this name. Raises PlanError if it is unknown, or not managed."""
     balancer = snapshot.find_balancer(name)
     if balancer is None:
         raise PlanError.from_unknown_name("load balancer", name, [balancer.name for balancer in snapshot.balancers])
@@ -53,7 +53,10 @@ def list_successor_balancers(snapshot: Snapshot, name: str) -> list[str]:
 
 
 def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]:
-    """Other hosts serve all its addresses afterwards. A holder gives them up even if no other host takes them."""
+    """Check that other hosts serve all addresses of this one afterwards.
+
+    A holder gives them up even if no other host takes them.
+    """
     checks = [*check_failover_controllable(own)]
     for shared in list_virtual_addresses(snapshot, own.node):
         checks += _check_address(shared, own)
@@ -71,7 +74,7 @@ def check_handover(snapshot: Snapshot, own: FailoverStatus) -> tuple[Check, ...]
 
 
 def check_failover_controllable(own: FailoverStatus) -> Iterator[Check]:
-    """Its state is known, and may be changed."""
+    """Check that the state of the failover service is known, and may be changed."""
     yield _check_known(own)
     if own.forbidden:
         yield Check(
@@ -84,7 +87,7 @@ def check_failover_controllable(own: FailoverStatus) -> Iterator[Check]:
 
 
 def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with_holds: bool = True) -> Check:
-    """This load balancer serves clients as well as the source, and sends none to a server that is out of service."""
+    """Check that this load balancer serves as well as the source, and uses no server that is out of service."""
     balancer = snapshot.find_balancer(name)
     fix = f"repair {name} or its servers first; `watchkeeper check` shows the cause"
     if balancer and not is_seen_up(balancer):
@@ -104,7 +107,10 @@ def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with
 
 
 def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """Clients would be served there. A fault only warns if no holder serves them now, because nothing gets worse."""
+    """Check by its test request that a standby would serve clients.
+
+    A fault only warns if no holder serves them now, because nothing gets worse.
+    """
     host = find_failover_status(snapshot, name)
     if host is None or (result := host.standby_result) is None or find_balancer(snapshot, name).health is not Health.UP:
         return
@@ -126,7 +132,7 @@ def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
 
 
 def check_hang_has_ended(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """For a service that runs: a start cannot end the hang for which its load balancer was taken out."""
+    """Yield a failed check if a running load balancer still has the hang for which it was taken out."""
     balancer = find_balancer(snapshot, name)
     if find_unrepaired_fault(snapshot, name) and classify(balancer.reason).code is ReasonCode.NO_ANSWER:
         fix = f"if it hangs, run `restart {name}`; otherwise {describe_connection_fix(name)}"
@@ -134,7 +140,10 @@ def check_hang_has_ended(snapshot: Snapshot, name: str) -> Iterator[Check]:
 
 
 def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """Its pools can be restored; that is unknown while it does not answer."""
+    """Yield a failed check if the load balancer refuses changes, so that its pools cannot be restored.
+
+    That is unknown while it does not answer.
+    """
     balancer = find_balancer(snapshot, name)
     if balancer.health is Health.UP and balancer.writable is False:
         yield Check(
@@ -164,7 +173,10 @@ def _drops_packets(snapshot: Snapshot, name: str) -> bool:
 
 
 def _check_election(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """These only warn: a planned move does not depend on priorities, because the holder leaves the election."""
+    """Warn of doubts about a successor's failover service: failing checks, or packets that it may drop.
+
+    They refuse nothing: a planned move does not depend on priorities, because the holder leaves the election.
+    """
     if (host := find_failover_status(snapshot, name)) is None:
         return
     if host.unchecked_reason:

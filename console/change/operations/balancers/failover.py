@@ -15,7 +15,7 @@ def can_hand_over_addresses(snapshot: Snapshot, own: FailoverStatus) -> bool:
 
 
 def estimate_election_s(snapshot: Snapshot, name: str) -> float:
-    """For how long after its return this host may still take an address."""
+    """Return for how long after its return this host may still take an address."""
     hosts = (host for shared in list_virtual_addresses(snapshot, name) for host in shared.hosts)
     intervals_s = (router.advertisement_interval_s for host in hosts for router in host.routers)
     return VRRP_ELECTION_INTERVAL_COUNT * max(intervals_s, default=1.0)

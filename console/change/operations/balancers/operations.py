@@ -33,7 +33,7 @@ from console.watch.inspection.balancer_reload import BalancerReloader
 from console.watch.instances.plugin_instances import PluginInstances
 
 WAIT_TIMEOUT_S = 10.0
-"""For a new process to answer, and for its first health checks."""
+"""The time limit for a new process to answer, and for its first health checks."""
 POLL_INTERVAL_S = 0.1
 
 
@@ -105,7 +105,10 @@ class StartOrStopFailoverService(Immutable, Operation, tag="ControlFailover"):
     node: str
     verb: Verb
     pool_restore: RestorePools | None = field(name="preparation", default=None)
-    """For a rollback, which has no precondition: it is refused unless the load balancer can serve after this."""
+    """The restore of the pools that comes first, in a rollback.
+
+    A rollback has no precondition, so it is refused unless the load balancer can serve after this restore.
+    """
 
     @property
     def started_failover(self) -> str:
@@ -233,7 +236,10 @@ def _with_host(snapshot: Snapshot, host: FailoverStatus) -> Snapshot:
 
 
 def check_rejoin(snapshot: Snapshot, name: str, restore: RestorePools | None) -> Iterator[Check]:
-    """It may take addresses again. While its pools are still to be restored, that may end a fault."""
+    """Check that the load balancer may take addresses again.
+
+    There is no check while it is not ready and its pools are still to be restored, because that may end the fault.
+    """
     if restore:
         views = make_balancer_view(snapshot, name), make_balancer_view(snapshot, restore.source_balancer)
         if explain_balancer_not_ready(*views) and restore.list_changes(*views):

@@ -28,9 +28,9 @@ class DisabledServer(Immutable, kw_only=True, tag="ClosedEntry"):
     server: str
     address: str
     admin_state: Admin = field(name="admin")
-    """READY: it is out of service because its weight is 0."""
+    """Its state. READY means that it is out of service because its weight is 0."""
     backend: str = ""
-    """Empty: all backends."""
+    """The backend in which it is out of service; empty for all."""
 
     def __str__(self) -> str:
         return f"{self.server} {'at weight 0' if self.admin_state is Admin.READY else STATE_LABELS[self.admin_state]}"
@@ -158,7 +158,10 @@ def find_reenabled_server(
 def _copy_backend(
     name: str, backend: Backend, index: dict[str, PoolMember], source: BalancerView, missed: MissedChanges
 ) -> Iterator[Operation]:
-    """Servers are made ready first, because an old state file may have taken out those that serve on the source."""
+    """Yield the operations that give one backend the states, weights and servers that it has on the source.
+
+    Servers are made ready first, because an old state file may have taken out those that serve on the source.
+    """
     others = list_source_entries(source, backend.name)
     for other in sorted(others, key=lambda entry: entry.admin is not Admin.READY):
         entry = find_counterpart(index, other)
@@ -190,7 +193,10 @@ def _copy_backend(
 def _close_servers(
     backend: Backend, index: dict[str, PoolMember], closed: tuple[DisabledServer, ...]
 ) -> Iterator[Operation]:
-    """If no other server is in service, those that only an old state file has taken out are made ready first."""
+    """Yield the operations that take the `closed` servers out of one backend.
+
+    If no other server is in service, those that only an old state file has taken out are made ready first.
+    """
     wanted = (server for server in closed if server.backend in ("", backend.name))
     closing = [(entry, server.admin_state) for server in wanted if (entry := find_counterpart(index, server))]
     closed_names = {entry.server for entry, _ in closing}
@@ -213,7 +219,7 @@ def _change_entry(entry: PoolMember, backend: Backend, admin: Admin, weight: int
 
 
 def list_source_entries(source: BalancerView, backend: str) -> list[PoolMember]:
-    """Its entries in that backend; none if it cannot be read."""
+    """Return the source's entries in that backend; none if it cannot be read."""
     has_backend = source.health is Health.UP and any(pool.name == backend for pool in source.pools)
     return [entry for entry in source.servers if entry.backend == backend] if has_backend else []
 
@@ -223,11 +229,12 @@ def _index_entries(view: BalancerView, backend: str) -> dict[str, PoolMember]:
 
 
 def index_servers[ServerT: NamedServer](servers: Iterable[ServerT]) -> dict[str, ServerT]:
-    """By name, by address, and by both."""
+    """Return the servers by name, by address, and by both, for `find_counterpart`."""
     return {key: server for server in servers for key in _list_keys(server)}
 
 
 def find_counterpart[ServerT: NamedServer](index: Mapping[str, ServerT], other: NamedServer) -> ServerT | None:
+    """Return the same server in the index: by name and address, or else by address, or else by name."""
     return next((index[key] for key in _list_keys(other) if key in index), None)
 
 

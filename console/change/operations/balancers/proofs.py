@@ -55,7 +55,7 @@ class OtherBalancersCanServe(Immutable, Proof, tag="OthersCanServe"):
 
     node: str
     is_after_handover: bool = field(name="is_done", default=False)
-    """It must have given up its addresses already."""
+    """Whether the node must have given up its addresses already."""
 
     @property
     def description(self) -> str:
@@ -105,7 +105,10 @@ class FailoverServiceInState(Immutable, Proof, tag="HasFailover"):
         return ProofResult(True, ", ".join(facts))
 
     def _may_peer_hold_address(self, snapshot: Snapshot, since_s: float) -> bool:
-        """A host in the election would take a free address. After it has left, only a new success shows a holder."""
+        """Whether a peer that cannot be read may hold an address that no known host has.
+
+        A host in the election would take a free address. After it has left, only a new success shows a holder.
+        """
         if self.is_failover_running:
             return all(probe.failure is not ProbeFailure.UNREACHED for probe in list_failing_client_probes(snapshot))
         fresh = (probe for probe in snapshot.probes if not (probe.balancer or is_outdated(probe.age_s, since_s)))
@@ -113,7 +116,7 @@ class FailoverServiceInState(Immutable, Proof, tag="HasFailover"):
 
 
 class PoolsRestored(Immutable, Proof, tag="PoolsRestored"):
-    """The operation has nothing left to change; with a source, the load balancer serves as well as that one."""
+    """`RestorePools` has nothing left to change. With a source, the load balancer serves as well as that one."""
 
     restore_operation: RestorePools = field(name="restore")
 

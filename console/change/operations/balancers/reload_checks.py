@@ -44,7 +44,10 @@ def check_configuration(snapshot: Snapshot, name: str) -> Check:
 
 
 def _check_resets(view: BalancerView) -> Iterator[Check]:
-    """The file decides on servers and weights: an edit of it cannot be told apart from a change at run time."""
+    """Check that the file leaves each backend a server in service, and warn of what it would reset.
+
+    The file decides on servers and weights: an edit of it cannot be told apart from a change at run time.
+    """
     disabled = _find_disabled_lines(view)
     serving = [entry for entry in view.servers if entry.serving]
     kept = {
@@ -60,7 +63,7 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
 
 
 def _describe_resets(view: BalancerView) -> str:
-    """Empty if the file and the running process agree."""
+    """Return how the file would change servers and weights; empty if it agrees with the running process."""
     weighted = (entry for entry in view.servers if entry.weight and entry.written_weight not in (None, entry.weight))
     ready = (entry for entry in view.servers if entry.admin is Admin.READY)
     disabled = _find_disabled_lines(view)
@@ -92,7 +95,7 @@ def _find_disabled_lines(view: BalancerView) -> set[tuple[str, str]]:
 
 
 def check_state_file(view: BalancerView) -> Iterator[Check]:
-    """A reload must not take a server out because of an old saved state. The site may still save its own file."""
+    """Yield a failed check if an old saved state would take a server out. The site may still save its own file."""
     outdated = [entry for entry in view.servers if entry.serving and entry.differs_from_saved]
     if not outdated:
         return
@@ -110,7 +113,7 @@ def check_state_file(view: BalancerView) -> Iterator[Check]:
 
 
 def _check_overrides(view: BalancerView) -> Iterator[Check]:
-    """An edit that a state file overrules is not loaded, although the reload succeeds."""
+    """Warn of settings that a state file overrules: such an edit is not loaded, although the reload succeeds."""
     disabled = _find_disabled_lines(view)
     weights = {(entry.backend, entry.server): entry.written_weight for entry in view.servers}
     overruled: dict[str, list[str]] = {}

@@ -43,7 +43,10 @@ class EditAndReload(Immutable, tag="EditAndReload"):
         return EditAndReload(tuple(edit.inverse for edit in self.edits))
 
     async def send(self, plugins: PluginInstances, is_loaded: Expectation) -> None:
-        """If the reload is refused, the old lines return. Raises Refused or Unclear."""
+        """Write the lines and reload, unless the process has the change already. Raises Refused or Unclear.
+
+        If the reload is refused, the old lines return.
+        """
         view = await plugins.get_balancer(self.balancer).look()
         if view.health is not Health.UP:
             raise Refused(f"cannot read the backends of {self.balancer}: {view.reason}")
@@ -157,7 +160,7 @@ async def _apply_all(
     *,
     best_effort: bool,
 ) -> None:
-    """One load balancer after the other, so that a fault of a reload reaches only one."""
+    """Send the reloads one by one, so that a fault reaches only one load balancer; then the run-time commands."""
     await apply_in_order((reload.send(plugins, is_loaded) for reload in reloads), best_effort)
     await at_run_time.apply(plugins)
 

@@ -30,7 +30,7 @@ def restores_pools(plan: Plan) -> bool:
 def keep_servers_in_service(
     plan: Plan, returned: Collection[str], snapshot: Snapshot, plugins: PluginInstances
 ) -> Plan:
-    """A server that has a hold again stays out."""
+    """Return the plan whose restores leave the returned servers in service, except those with a hold again."""
     names = set(_list_names_in_backends([name for name in returned if not snapshot.find_hold(name)], snapshot))
     steps = tuple(_update_step(step, names, plugins) for step in plan.steps)
     return plan if steps == plan.steps else replace(plan, steps=steps)
@@ -55,7 +55,10 @@ def _update_step(step: Step, names: Collection[str], plugins: PluginInstances) -
 
 
 def _drop_servers(part: Any, names: Collection[str]) -> Any:
-    """From an operation or a proof. `ready` sets no weight, so a server with the weight 0 keeps it."""
+    """Return an operation or a proof that no longer keeps these servers out of service.
+
+    `ready` sets no weight, so a server with the weight 0 keeps it.
+    """
     match part:
         case RestorePools(disabled_servers=servers):
             kept = (entry for entry in servers if entry.server not in names or entry.admin_state is Admin.READY)

@@ -21,7 +21,7 @@ class CopyFile(Immutable, NoSnapshotEffectMixin, Operation, tag="CopyFile"):
     source: str
     file: NeededFile
     source_mark: str
-    """This and the next are as in `FileComparison`."""
+    """The version of the source for which the plan was made. Both marks are as in `FileComparison`."""
     present_mark: str | None
 
     @property

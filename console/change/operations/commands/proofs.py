@@ -23,7 +23,7 @@ lazy from console.cluster.evidence.masking import MAX_TEXT_LENGTH, mask_log_text
 
 READ_INTERVAL_S = 0.5
 MAX_BOOT_WAIT_S = 120.0
-"""One unit that never starts keeps a host booting, and must not hold up its nodes."""
+"""How long a host counts as booting. One unit that never starts keeps it so, and must not hold up its nodes."""
 MAX_OUTPUT_LINES = 20
 MAX_LINE_LENGTH = 200
 FIRST_SIGNAL_CODE = 128
@@ -42,17 +42,17 @@ def describe_place(command: Command) -> str:
 
 
 def read_state(snapshot: Snapshot, command: Command, since_s: float = inf) -> CommandState | None:
-    """None unless its machine has answered within `since_s`."""
+    """Return the state of the command; None unless its machine has answered within `since_s`."""
     inspection = snapshot.get_inspection(CommandStateQuestion(command.node, command.id))
     return None if is_outdated(inspection.age_s, since_s) else inspection.command_state
 
 
 class CommandStarted(Immutable, Proof, tag="CommandStarted"):
-    """Its machine has a record of it."""
+    """The command has started: its machine has a record of it."""
 
     command: Command
     boot_id: str = ""
-    """For a reboot, which may delete that record: the one before."""
+    """The boot ID before a reboot, which may delete that record; empty for any other command."""
 
     @property
     def description(self) -> str:
@@ -72,19 +72,19 @@ class CommandStarted(Immutable, Proof, tag="CommandStarted"):
 
 
 class CommandEnded(Immutable, Proof, tag="CommandEnded"):
-    """Its exit code is 0, or its machine has booted again."""
+    """The command has ended with exit code 0. For a reboot, its machine has booted again."""
 
     waits_for_command = True
     command: Command
     boot_id: str = ""
-    """For a reboot: the one before."""
+    """The boot ID before a reboot; empty for any other command."""
 
     @property
     def description(self) -> str:
         return f"{self.command.node} answers with a new boot ID" if self.boot_id else "it ends with exit code 0"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """From the answer that the step before has asked for. While this step runs, its monitor reads instead."""
+        """Judge the answer that the step before has asked for. While this step runs, its monitor reads instead."""
         state = read_state(snapshot, self.command, since_s)
         return self.judge(state) if state else make_no_data_result(f"from {describe_place(self.command)}")
 
@@ -101,7 +101,10 @@ class CommandEnded(Immutable, Proof, tag="CommandEnded"):
         return self._report_failure(state)
 
     def _judge_reboot(self, state: CommandState) -> ProofResult:
-        """The shutdown ends the command with a signal, or leaves it no time for a result."""
+        """Judge a reboot by its boot ID.
+
+        The shutdown ends the command with a signal, or leaves it no time for a result.
+        """
         node = self.command.node
         if state.boot_id != self.boot_id:
             return ProofResult(not state.is_booting, f"{node} {'is booting' if state.is_booting else 'has rebooted'}")

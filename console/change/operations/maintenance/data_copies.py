@@ -15,7 +15,7 @@ def list_other_data_copies(snapshot: Snapshot, name: str) -> list[Member]:
 
 
 def check_other_data_copies(snapshot: Snapshot, name: str) -> Check:
-    """A majority has the data without this member; arbiters do not count."""
+    """Check that a majority has the data without this member; arbiters do not count."""
     copies = [member.name for member in list_other_data_copies(snapshot, name)]
     majority = snapshot.replica_set.majority
     return Check(

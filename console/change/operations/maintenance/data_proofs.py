@@ -23,7 +23,7 @@ from console.cluster.snapshot.questions import DataQuestion, Question
 
 
 def check_data_is_redundant(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """The replica set needs neither the data nor the vote of this member, and can give it a new copy."""
+    """Check that the replica set needs neither the data nor the vote of this member, and can give it a new copy."""
     primary = snapshot.replica_set.primary
     is_primary = primary is not None and primary.name == name
     copies = check_other_data_copies(snapshot, name)
@@ -48,7 +48,10 @@ class DataIsRedundant(Immutable, Proof, tag="DataDispensable"):
 
     member: str
     must_be_stopped: bool = field(name="stopped", default=False)
-    """Also, the member no longer answers: this shows that the stopped service, and thus the host, is the right one."""
+    """Whether the member must also no longer answer.
+
+    That shows that the stopped service and its host are the right ones.
+    """
 
     @property
     def description(self) -> str:
@@ -72,7 +75,7 @@ class PreResyncDataInState(Immutable, Proof, tag="HasOldData"):
     directory: DataDirectory
     state: OldDataState
     must_be_running: bool = field(name="running", default=False)
-    """Also, the service runs, and has started on the directory that was emptied."""
+    """Whether the service must also run, and have started on the directory that was emptied."""
 
     @property
     def question(self) -> Question:

@@ -32,7 +32,7 @@ def parse_version(version: str) -> tuple[int, ...]:
 
 
 def to_release_series(version: str) -> str:
-    """`8.0` for `8.0.23`."""
+    """Return the series of a version: `8.0` for `8.0.23`."""
     return ".".join(map(str, parse_version(version)[:2]))
 
 
@@ -41,7 +41,7 @@ def list_configured_members(snapshot: Snapshot) -> list[Member]:
 
 
 def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
-    """A member runs this series or release, and replicates."""
+    """Check that a member runs this series or release, and replicates."""
     member = snapshot.find_member(name) or Member(name=name, address=name)
     fault = describe_member_fault(member)
     fix = f"install that version on {name}, and restart it" if member.version else UNREAD_FIX
@@ -55,7 +55,7 @@ def check_member_version(snapshot: Snapshot, name: str, version: str) -> Check:
 
 
 def check_all_versions(snapshot: Snapshot, version: str) -> Check:
-    """The first member that does not run this version, if there is one."""
+    """Return the failed check of the first member that does not run this version, or else one for all."""
     results = [check_member_version(snapshot, member.name, version) for member in list_configured_members(snapshot)]
     found = join_names(result.actual for result in results)
     summary = Check(name="version of every member", ok=bool(results), actual=found, expected=version, fix=UNREAD_FIX)

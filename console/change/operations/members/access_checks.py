@@ -43,7 +43,7 @@ STRINGS_CHECK = Check(
 )
 
 Faults = Iterable[tuple[str, str]]
-"""(server, what completes a sentence about it); the text is empty without a fault."""
+"""Pairs of a server and the rest of a sentence about it. The text is empty without a fault."""
 Risks = Sequence[tuple[DatabaseAccess, ReplicaSet]]
 """Each server that must keep its access, with each state in which it must."""
 
@@ -61,7 +61,7 @@ def make_access_query(steps: Sequence[Step]) -> AccessQuery | None:
 
 
 def check_database_access(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
-    """No check if no server can be asked, as without SSH."""
+    """Check the servers' paths to the members and their connection strings; not if no server can be asked."""
     query = make_access_query(steps)
     if query is None or (query.stopped_node and not snapshot.find_member_of_service(query.stopped_node)):
         return
@@ -97,7 +97,10 @@ def _check_strings(answers: Sequence[DatabaseAccess], risks: Risks, snapshot: Sn
 
 
 def _list_needed_paths(risks: Risks, before: ReplicaSet) -> Faults:
-    """A server needs the Primary. It also needs a new member, because a driver can block on each one that it knows."""
+    """Yield the broken paths to the members that a server needs: the Primary, and each new member.
+
+    A driver can block on each member that it knows.
+    """
     known = {member.address for member in list_visible_members(before)}
     for access, state in risks:
         if access.is_outside_container:
@@ -155,7 +158,7 @@ def _describe(faults: Faults) -> str:
 
 
 def _describe_unread(snapshot: Snapshot, problems: Faults) -> str:
-    """With the first reason only; `check` lists all."""
+    """Return which servers with clients were not checked, with the first reason only; `check` lists all."""
     serving = list_servers_with_clients(snapshot)
     unread = {server: problem for server, problem in problems if problem and server in serving}
     return f"not checked on {name_servers(list(unread))}: {next(iter(unread.values()))}" if unread else ""

@@ -19,7 +19,7 @@ class HasReplicaSetConfig(Immutable, Proof, tag="ConfigurationIs"):
     description: Uncompared[str] = field(name="says")
     members: tuple[MemberConfig, ...] = field(name="lines")
     compared_addresses: tuple[str, ...] = field(name="only", default=())
-    """Compare only the members with these addresses; empty: all."""
+    """The addresses of the members that are compared; empty for all."""
     required_voter: str = field(name="counted", default="")
     """The address whose vote must be active; the vote of a new member is not until it has caught up."""
     needs_primary: bool = field(name="led", default=False)
@@ -62,13 +62,13 @@ class MemberSynced(Immutable, Proof, tag="Synced"):
         return f"{self.member} is SECONDARY and at most {MAX_CAUGHT_UP_LAG_S:g} s behind"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the progress; the initial sync is finished only when the member is SECONDARY."""
+        """Return the progress. The initial sync is finished only when the member is SECONDARY."""
         member = snapshot.find_member(self.address)
         return evaluate_sync(snapshot, self.member, member, since_s, suggest_new_copy(self.member))
 
 
 class MemberRemoved(Immutable, Proof, tag="Outside"):
-    """No reachable member has it in its configuration, and it is REMOVED itself or does not answer."""
+    """No reachable member has the removed one in its configuration, and that one is REMOVED or does not answer."""
 
     member: str
     address: str

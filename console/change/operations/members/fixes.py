@@ -52,7 +52,7 @@ def suggest_set_fix(replica_set: ReplicaSet, without: str = "", otherwise: str =
 
 
 def suggest_more_members(replica_set: ReplicaSet, without: str = "") -> str:
-    """For a plan that needs more working members than the replica set has."""
+    """Return the fix for a plan that needs more working members than the replica set has."""
     return suggest_set_fix(replica_set, without, "add a member with `add-secondary` first")
 
 
@@ -61,5 +61,5 @@ def _is_down(member: Member) -> bool:
 
 
 def suggest_new_copy(name: str) -> str:
-    """For a mongod outside the replica set whose data is too stale: `resync` takes only members."""
+    """Return how a mongod outside the replica set replaces data that is too stale: `resync` takes only members."""
     return f"stop mongod on {name}, move the files of its data directory aside, start it, and add it again"

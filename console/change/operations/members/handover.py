@@ -95,7 +95,7 @@ def describe_later_hand_back(priority_step: Step, snapshot: Snapshot) -> str:
 
 
 def _plan_sync_sources(replica_set: ReplicaSet, primary: Member, successor_name: str) -> tuple[tuple[str, str], ...]:
-    """(member, sync source) at the handover: the likely successor from the Primary, the others from the successor.
+    """Return (member, sync source) for the handover: the successor follows the Primary, and the others follow it.
 
     The current sync sources are ignored: they can change at any time, and the plan would change with them.
     """

@@ -48,7 +48,7 @@ MEANWHILE_PARAMETER = replace(
     ),
     hint="yes: until unfreeze; no: it calls an election",
 )
-"""For the actions that stop or start a member."""
+"""The variant of `--keep-away` for the actions that stop or start a member."""
 
 
 def get_keep_away_mode(parameters: Mapping[str, ParameterValue]) -> ParameterValue:

@@ -17,7 +17,7 @@ from console.cluster.snapshot.member_clients import ConnectedClient, OpenRead
 from console.cluster.snapshot.questions import MemberClientsQuestion
 
 MAX_NAMED_ITEMS = 3
-"""The others are only counted."""
+"""How many reads or clients a text names. The others are only counted."""
 LONG_READS_PARAMETER = Parameter(
     name="long-reads",
     value_type=str,
@@ -57,7 +57,7 @@ class NoLongReads(Immutable, Proof, tag="NoLongReads"):
 
 
 def waits_for_reads(plan: Plan) -> bool:
-    """Reads and cursors survive a mere step-down."""
+    """Whether the run waits for long reads: only before a stop or a removal, as they survive a mere step-down."""
     return plan.parameters.get(LONG_READS_PARAMETER.name) != CUT_OFF and bool(list_leaving_nodes(plan.steps))
 
 
@@ -71,7 +71,7 @@ def list_leaving_nodes(steps: Sequence[Step]) -> list[str]:
 
 
 def list_client_questions(steps: Sequence[Step]) -> list[MemberClientsQuestion]:
-    """One for each member that these steps take away from its clients, also if they step it down and stop it."""
+    """Return a question for each member that these steps take from its clients; one also if it steps down and stops."""
     former_primaries = [step.op.address for step in steps if isinstance(step.op, StepDown)]
     return list(map(MemberClientsQuestion, list_leaving_nodes(steps) or former_primaries))
 
@@ -82,7 +82,7 @@ def list_reads(reads: Sequence[OpenRead], *, with_times: bool = True) -> str:
 
 
 def _describe_read(read: OpenRead, *, with_time: bool) -> str:
-    """Such as `a cursor on shop.users (user report, for 15 s) of export at 10.0.0.7`."""
+    """Return a text such as `a cursor on shop.users (user report, for 15 s) of export at 10.0.0.7`."""
     details = [f"user {read.user}"] if read.user else []
     if with_time:
         details.append(f"for {format_short_duration(read.duration_s)}")

@@ -23,7 +23,7 @@ WAIT = "wait"
 CUT_OFF = "cut-off"
 DEFAULT_DEADLINE_S = 60.0
 MAX_NAMED_WRITES = 3
-"""Of each kind; the others are only counted."""
+"""How many writes of each kind a text names. The others are only counted."""
 
 
 class Fate(Immutable):
@@ -123,7 +123,10 @@ def get_deadline_s(plan: Plan) -> float:
 
 
 def describe_long_writes(snapshot: Snapshot, plan: Plan) -> Iterator[Check | str]:
-    """What the plan does to long writes. Screens and runs wait for the first read, so nothing comes before."""
+    """Yield the checks and notes on what the plan does to long writes.
+
+    There are none before the first read, for which screens and runs wait.
+    """
     step_down = find_step_down(plan.main_steps)
     primary = snapshot.find_member(step_down.address) if step_down else None
     if step_down is None or primary is None:
@@ -161,14 +164,14 @@ def _group_by_fate(writes: Sequence[OpenWrite]) -> Iterator[tuple[Fate, list[Ope
 
 
 def _list_writes(writes: Sequence[OpenWrite], *, with_times: bool = True) -> str:
-    """Without times, the text changes only when the writes do."""
+    """Return the first writes as text. Without times, it changes only when the writes do."""
     named = [_describe_write(write, with_time=with_times) for write in writes[:MAX_NAMED_WRITES]]
     others = len(writes) - len(named)
     return ", ".join(named) + (f" and {others} more" if others else "")
 
 
 def _describe_write(write: OpenWrite, *, with_time: bool) -> str:
-    """Such as `update on shop.users by migration (10.0.0.7:40312, user deploy, for 15 s)`."""
+    """Return a text such as `update on shop.users by migration (10.0.0.7:40312, user deploy, for 15 s)`."""
     subject = f"{write.command} on {write.collection}" if write.collection else write.command
     name, *details = filter(None, (write.application, write.client, write.user and f"user {write.user}"))
     if with_time:

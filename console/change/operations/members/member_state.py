@@ -14,7 +14,7 @@ HEALTHY_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITE
 
 
 def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
-    """The member answered recently and is in one of these states."""
+    """Check that the member answered recently, and is in one of these states."""
     state = member.state if member.health is Health.UP else member.health
     wanted = " or ".join(states)
     return Check(
@@ -27,7 +27,7 @@ def check_member_state(member: Member, states: Sequence[MemberState]) -> Check:
 
 
 def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
-    """Exactly one member accepts writes, seen recently; it is `target`, if given."""
+    """Check that exactly one member accepts writes, was seen recently, and is `target`, if that is given."""
     writable = [m.name for m in replica_set.members if m.writable and m.health is Health.UP]
     primary = replica_set.primary
     if replica_set.has_primary is False:

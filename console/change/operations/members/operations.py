@@ -49,7 +49,7 @@ class StepDown(Immutable, Operation, tag="StepDown"):
         )
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        """The expected successor is Primary; without one, the member most likely to be elected."""
+        """Return the snapshot with the expected successor as Primary, or else the member most likely to be elected."""
         ready = (m for m in snapshot.replica_set.members if can_become_primary(m) and m.address != self.address)
         favourite = next((m.address for m in sorted(ready, key=rank_for_election)), "")
         successor = self.sync_source_overrides[0][0] if self.sync_source_overrides else favourite
@@ -86,16 +86,16 @@ class Reconfigure(Immutable, _ConfigurationChange, Operation, tag="Reconfigure")
     before: tuple[MemberConfig, ...]
     after: tuple[MemberConfig, ...]
     term: int | None = None
-    """Refused in any other term; None: any, for later steps, as the Primary may have changed."""
+    """The term outside which it is refused; None for any, as in later steps, when the Primary may have changed."""
     best_effort: bool = field(name="thorough", default=False)
-    """Change only the members that are still as expected and keep the others; for a rollback."""
+    """Whether it changes only the members that are still as expected, and keeps the others; for a rollback."""
 
     @property
     def configuration_change(self) -> tuple[MemberConfigs, MemberConfigs]:
         return self.before, self.after
 
     async def apply(self, plugins: PluginInstances) -> None:
-        """Send nothing if the configuration already has these members."""
+        """Send the new configuration, unless the replica set has it already."""
         plugin = plugins.require_capability(Reconfigures)
         await plugin.reconfigure(self.before, self.after, term=self.term, thorough=self.best_effort)
 
@@ -111,7 +111,7 @@ class ForceReconfigure(Immutable, _ConfigurationChange, Operation, tag="ForceRec
     after: tuple[MemberConfig, ...]
 
     async def apply(self, plugins: PluginInstances) -> None:
-        """Send nothing if the configuration already has these members."""
+        """Force the new configuration, unless the member has it already."""
         await plugins.require_capability(Reconfigures).force_reconfigure(self.address, self.before, self.after)
 
     def format_command(self, plugins: PluginInstances) -> str:

@@ -11,7 +11,9 @@ from console.watch.instances.plugin_instances import PluginInstances
 
 
 def adopt_other_members(plan: Plan, snapshot: Snapshot, plugins: PluginInstances, *, has_waited: bool = False) -> Plan:
-    """The same changes of its own member, among the other members as they are now; only once that member has joined.
+    """Return the plan with the same changes of its own member, among the other members as they are now.
+
+    The plan changes only if it waits for a copy, and once that member has joined.
 
     Each operation is still refused if the configuration changes between this read and its command.
     `has_waited`: the run has met a copy, which its plan need not have foreseen.
@@ -33,7 +35,10 @@ def describe_foreign_change(step: Step, snapshot: Snapshot) -> str:
 
 
 def _update_step(step: Step, current: MemberConfigs, plugins: PluginInstances) -> Step:
-    """For a step of `make_reconfig_step`. Its rollback is best effort, and its proof compares only its own member."""
+    """Return a step of `make_reconfig_step` with the other members as they are now.
+
+    Its rollback is best effort, and the proof of that compares only its own member.
+    """
     if not (isinstance(step.op, Reconfigure) and isinstance(step.proof, HasReplicaSetConfig)):
         return step
     own = step.op.list_reconfigured_members()

@@ -25,7 +25,7 @@ from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot
 
 
 def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
-    """The other members are up, can accept writes without it, and keep enough oplog for it to catch up.
+    """Check that the others are up, can accept writes without this member, and keep enough oplog for its return.
 
     A member that is already lost needs none of that. Otherwise two such members would block each other's restart.
     """
@@ -51,7 +51,10 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
 
 
 def _check_majority_writes(snapshot: Snapshot, member: Member) -> Check:
-    """Beside an arbiter, no member could ever be stopped if this refused. So it names the harm instead."""
+    """Check that majority writes succeed without this member.
+
+    Beside an arbiter, no member could ever be stopped if this refused. So it names the harm instead.
+    """
     replica_set = snapshot.replica_set
     after = measure_redundancy(simulate_member_down(snapshot, member.name))
     soon = measure_redundancy(simulate_member_down(ignore_transient_lag(snapshot), member.name))
@@ -74,7 +77,7 @@ def _check_majority_writes(snapshot: Snapshot, member: Member) -> Check:
 
 
 def check_state_allows_stop(member: Member) -> Check:
-    """The member works, or no other member reaches it."""
+    """Check that the member works, or that no other member reaches it."""
     state = check_member_state(member, HEALTHY_STATES)
     return Check(
         name=f"state of {member.name}",
@@ -103,7 +106,10 @@ def check_stop_is_safe_for_data(snapshot: Snapshot, name: str) -> tuple[Check, .
 
 
 def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
-    """By default, an index build ends only when every voting member with data has finished it."""
+    """Warn of running index builds that the stop would delay.
+
+    By default, an index build ends only when every voting member with data has finished it.
+    """
     builders = snapshot.replica_set.members if member.voting and member.data_bearing else (member,)
     collections = [collection for builder in builders for collection in builder.index_builds or ()]
     if not collections:

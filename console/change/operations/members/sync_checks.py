@@ -17,16 +17,16 @@ from console.cluster.replication.initial_sync import find_copy_size, list_sync_s
 from console.cluster.snapshot import CopySize, Health, Member, Node, ReplicaSet, Snapshot, SpareMember
 
 SLOW_BYTES_PER_S = 5 * 2**20
-"""Small documents with several indexes, or a line between two sites. Needing more is a warning."""
+"""The speed with small documents and several indexes, or between two sites. Needing more is a warning."""
 ORDINARY_BYTES_PER_S = 20 * 2**20
-"""Needing more is a refusal."""
+"""The speed of an ordinary site. A sync that needs more is refused."""
 FAST_BYTES_PER_S = 100 * 2**20
 MIN_SYNC_DURATION_S = 10.0
-"""A sync takes time to start and to finish."""
+"""The least time of any sync, because it must start and finish."""
 DISK_SAFETY_FACTOR = 1.2
-"""Index builds need temporary files, and writes continue meanwhile."""
+"""The room for a copy, as a factor of its size: index builds need temporary files, and writes continue."""
 MIN_CATCH_UP_RESERVE_S = 600.0
-"""The writes that a former member lacks should stay in an oplog for this long: it needs time to begin."""
+"""How long the writes that a former member lacks should stay in an oplog: it needs time to begin."""
 
 
 def describe_sync_duration(replica_set: ReplicaSet) -> str:
@@ -50,7 +50,7 @@ def describe_sync_duration(replica_set: ReplicaSet) -> str:
 
 
 def check_oplog_covers_sync(replica_set: ReplicaSet, members: list[Member]) -> Check:
-    """Checks the shortest window among the possible sources, because the member itself chooses one."""
+    """Check that the oplog window covers a sync. The shortest one counts, because the member chooses its source."""
     label = "oplog window for the initial sync"
     data_bytes = _find_data_bytes(replica_set)
     sources = [member for member in list_sync_sources(replica_set, members) if member.data_bearing]
@@ -75,7 +75,7 @@ def check_oplog_covers_sync(replica_set: ReplicaSet, members: list[Member]) -> C
 
 
 def check_oplog_reaches_back(replica_set: ReplicaSet, members: list[Member], spare: SpareMember) -> Iterator[Check]:
-    """A former member makes no initial sync. It needs one source that still has every write since its own last one.
+    """Check that one source still has every write since the last one of a former member, which makes no initial sync.
 
     If no other member has them, it also takes a hidden or delayed one.
     """
@@ -110,13 +110,13 @@ def check_oplog_reaches_back(replica_set: ReplicaSet, members: list[Member], spa
 
 
 def _compute_reserve_s(source: Member, write_at: datetime) -> float:
-    """For how long the oplog keeps this write: until it is full, and has then dropped all older ones."""
+    """Return for how long the oplog keeps this write: until it is full, and has then dropped all older ones."""
     until_full_s = (oplog.get_full_oplog_window_s(source) or 0.0) - (source.oplog_window_s or 0.0)
     return max(0.0, until_full_s) + (write_at - (source.oplog_begins_at or write_at)).total_seconds()
 
 
 def check_disk_holds_copy(snapshot: Snapshot, spare: SpareMember) -> Iterator[Check]:
-    """Refuses if data and indexes cannot fit. The rest is a warning, as the size of a copy is an estimate."""
+    """Check that the disk holds a copy. It refuses only if data and indexes cannot fit, as the rest is an estimate."""
     if spare.health is not Health.UP or not spare.empty:  # a former member has its copy
         return
     label = f"free disk space of {spare.name}"

@@ -21,9 +21,9 @@ from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Snapshot
 
 RESTART_GRACE_S = 15.0
-"""A fault must last this long, so that a restart of the member does not end the wait."""
+"""How long a fault must last, so that a restart of the member does not end the wait."""
 START_GRACE_S = 60.0
-"""A member reports no progress until it has the configuration and the users."""
+"""How long a member may report no progress. It reports none until it has the configuration and the users."""
 STARTING_STATES = (MemberState.STARTUP, MemberState.REMOVED, MemberState.UNKNOWN)
 """How a member without data and users appears before its sync begins."""
 CAUSE_CODES = ("disk-nearly-full", "member-name-wrong", "member-restarting", "host-down")
@@ -127,7 +127,7 @@ def _has_exited(snapshot: Snapshot, member: Member) -> bool:
 
 
 def _is_starting(member: Member) -> bool:
-    """It refuses every login until it has copied the users."""
+    """Whether the member has not begun its sync yet. It refuses every login until it has copied the users."""
     has_no_users = classify(member.reason).code is ReasonCode.LOGIN_REFUSED
     return has_no_users or (member.health is Health.UP and member.state in STARTING_STATES)
 

@@ -9,9 +9,9 @@ from console.watch.inspection import logs
 from console.watch.instances.plugin_instances import PluginInstances
 
 STARTUP_GRACE_S = 3.0
-"""A service that was never seen running gets this long: a start script may return before it has written a PID file."""
+"""The time that a service gets if it was never seen running: a script may return before it writes a PID file."""
 UNEXPLAINED_STARTUP_GRACE_S = 15.0
-"""The same if it is only reported as stopped: after a crash, mongod writes its lock file when it has recovered."""
+"""That time if it is only reported as stopped: after a crash, mongod writes its lock file when it has recovered."""
 TAIL_LINES = 5
 MAX_ERROR_LINES = 2
 MAX_LINE_LENGTH = 400
@@ -21,7 +21,10 @@ class ServiceExitDetector:
     """Follows one service from the answer to its start command."""
 
     def __init__(self, node: str, *, confirmed: bool) -> None:
-        """Without `confirmed`, the answer was lost, and the start may still be on its way."""
+        """Begin to follow the service.
+
+        Without `confirmed`, the answer was lost, and the start may still be on its way.
+        """
         self._node = node
         self._confirmed = confirmed
         self._answered_s = time.monotonic()

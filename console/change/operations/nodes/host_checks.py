@@ -26,9 +26,9 @@ HOST_FIX = "correct this on its host first"
 
 
 def check_hosts(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
-    """For any steps: they reach the right machine and the right service, which would start with its files.
+    """Check that the steps reach the right machine and the right service, which would start with its files.
 
-    They also leave the servers their database. A proved mismatch refuses; what could not be tested is a warning.
+    The servers must also keep their database. A proved mismatch refuses; what could not be tested is a warning.
     """
     yield from check_inspections(snapshot, list_step_inspections(steps), steps)
     yield from check_database_access(snapshot, steps)
@@ -57,7 +57,9 @@ def check_inspections(snapshot: Snapshot, questions: Iterable[Question], steps: 
 
 
 def _check_site_certificate(snapshot: Snapshot, name: str, result: Verification, steps: Sequence[Step]) -> Check:
-    """A stop without a start loads nothing, and may be the way around a fault.
+    """Check that clients accept the certificate that a load balancer would load.
+
+    For a stop without a start it only warns: that loads nothing, and may be the way around a fault.
 
     A reload reaches clients at once and has no rollback, so only a repair goes on after a test without an answer.
     """
@@ -70,20 +72,26 @@ def _check_site_certificate(snapshot: Snapshot, name: str, result: Verification,
 
 
 def _get_test_result(inspection: Inspection) -> Verification | None:
-    """Before the first read it is unknown whether there is anything to test; screens and runs wait for that read."""
+    """Return the result of a test on a host, "not checked" if its read has failed, or None.
+
+    Before the first read it is unknown whether there is anything to test; screens and runs wait for that read.
+    """
     if not inspection.has_failed:
         return inspection.verification
     return Verification(None, inspection.problem)
 
 
 def _keeps_exiting(snapshot: Snapshot, name: str) -> bool:
-    """It is in a restart loop, also at a moment when its service runs."""
+    """Whether the node is in a restart loop, also at a moment when its service runs."""
     node = snapshot.find_node(name)
     return bool(node and (node.is_in_restart_loop or (node.automatic_restart and is_down(snapshot, name))))
 
 
 def _check_stop_facts(inspection: Inspection, *, ends_loop: bool) -> Iterator[Check]:
-    """A service that already fails at each start loses nothing by a stop, so its configuration is only a warning."""
+    """Check the process, the application and the configuration of a service that is to stop.
+
+    A service that already fails at each start loses nothing by a stop, so its configuration is only a warning.
+    """
     name = inspection.request.member
     unread = Verification(None, inspection.problem)
     facts = inspection.stop or StopFacts(process=unread, configuration=unread)
@@ -96,7 +104,7 @@ def _check_stop_facts(inspection: Inspection, *, ends_loop: bool) -> Iterator[Ch
 
 
 def check_sized_application(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """The limits of a server go to its application, and not to the web server in front of that."""
+    """Check that the limits of a server go to its application, and not to the web server in front of that."""
     facts = snapshot.get_inspection(StopQuestion(name)).stop
     if facts and facts.sized_application:
         yield _check_verification(f"limits of the application of {name}", facts.sized_application, "in `size`")

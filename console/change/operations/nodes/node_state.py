@@ -6,7 +6,7 @@ from console.cluster.snapshot.services import is_service_stopped, list_service_p
 
 
 def is_down(snapshot: Snapshot, name: str) -> bool:
-    """It is seen to be down as an application server, a load balancer or a member."""
+    """Whether the node is seen to be down as an application server, a load balancer or a member."""
     member = snapshot.find_member(name)
     roles = (snapshot.find_app_server(name), snapshot.find_balancer(name), member)
     return any(role and role.health is Health.DOWN for role in roles) or (

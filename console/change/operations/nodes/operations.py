@@ -29,7 +29,7 @@ class StartOrStopService(Immutable, Operation, tag="TurnService"):
         return self.node if self.verb == "stop" else ""
 
     async def apply(self, plugins: PluginInstances) -> None:
-        """Returns when the service manager confirms the new state."""
+        """Start or stop the service, and return when the service manager confirms the new state."""
         await plugins.get_service(self.node).turn(self.verb)
 
     def format_command(self, plugins: PluginInstances) -> str:

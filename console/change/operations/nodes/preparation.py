@@ -26,11 +26,14 @@ from console.ports.protocols import Refused, Verb
 from console.watch.instances.plugin_instances import PluginInstances
 
 MAX_COMPARISON_AGE_S = 45.0
-"""The comparison is made right before its step. But its age counts from its beginning, and it has many reads."""
+"""The age up to which a comparison of the host counts.
+
+It is made right before its step. But its age counts from its beginning, and it has many reads.
+"""
 
 
 class NewHostMixin(NoSnapshotEffectMixin):
-    """For an operation on the host of a node that has not joined yet."""
+    """The base of an operation on the host of a node that has not joined yet."""
 
     __slots__ = ()
     causes_election: ClassVar[bool] = False
@@ -60,7 +63,7 @@ class PlaceFile(Immutable, NewHostMixin, Operation, tag="PlaceFile"):
         await plugins.open_files(self.node).place(file, content)
 
     def _edit(self, content: bytes) -> bytes:
-        """Raises Refused."""
+        """Return the content with the planned edits. Raises Refused if they no longer fit."""
         try:
             return reduce(lambda text, edit: edit.apply(text), self.file.edits, content.decode()).encode()
         except ValueError:
@@ -121,7 +124,7 @@ class TurnUnusedService(Immutable, NewHostMixin, Operation, tag="TurnUnusedServi
     node: str
     verb: Verb
     is_tested: bool = False
-    """The tests of a stop apply. They would fail for a configuration that the plan is about to replace."""
+    """Whether the tests of a stop apply. They would fail for a configuration that the plan is about to replace."""
 
     @property
     def tested_stop(self) -> str:
@@ -139,7 +142,7 @@ class TurnUnusedService(Immutable, NewHostMixin, Operation, tag="TurnUnusedServi
 
 
 class NeededFileMixin:
-    """For a proof that compares a new host with its peers again."""
+    """The base of a proof that compares a new host with its peers again."""
 
     __slots__ = ()
     node: str

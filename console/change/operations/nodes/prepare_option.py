@@ -17,5 +17,5 @@ BY_HAND = {PREPARE_PARAMETER.name: "no"}
 
 
 def select_resume_parameters(plan: Plan) -> dict[str, str | int | float]:
-    """Its parameters for a new plan. A run that has no steps for it cannot rely on a later preparation."""
+    """Return the parameters for planning a run again. One without preparation steps cannot rely on later ones."""
     return {**plan.parameters} if plan.preparation_length else {**plan.parameters, **BY_HAND}

@@ -127,7 +127,7 @@ class ServerHealthy(Immutable, Proof, tag="Healthy"):
 
 
 class ServerRestarted(Immutable, Proof, tag="Restarted"):
-    """After ProcessesEnded, all units or containers of a server run, and it passes its health check.
+    """All units or containers of a server run, and it passes its health check. `ProcessesEnded` has held before.
 
     The health check alone could be answered by the web server while the application is down.
     """
@@ -232,6 +232,6 @@ def _list_roles(snapshot: Snapshot) -> tuple[AppServer | Balancer | Member | Spa
 
 
 def _is_state_known(snapshot: Snapshot, member: Member, since_s: float) -> bool:
-    """Its state was read, or all other members have reported that it does not answer."""
+    """Whether the member's state was read, or all other members have reported that it does not answer."""
     peers = [snapshot.find_member(name) for name, _ in member.seen_by] if is_unreachable_by_all(member) else [member]
     return all(peer is not None and not is_outdated(peer.age_s, since_s) for peer in peers)

@@ -15,7 +15,7 @@ START_TIMEOUT_S = 90.0
 
 
 def make_stop_step(node: Node, precondition: Proof | None, availability: Proof) -> Step:
-    """Stop the service; the rollback starts it, and waits for its `availability`."""
+    """Return the step that stops the service. Its rollback starts it, and waits for its `availability`."""
     is_application = "app" in node.roles and node.service_parts
     return Step(
         description=f"stop {node.describe_service()}",
@@ -31,7 +31,7 @@ def make_stop_step(node: Node, precondition: Proof | None, availability: Proof) 
 
 
 def make_start_step(node: Node, proof: Proof, timeout_s: float = START_TIMEOUT_S, **fields: Any) -> Step:
-    """Start the service, with further fields of `Step`; the rollback stops it."""
+    """Return the step that starts the service, with further fields of `Step`. Its rollback stops it."""
     name = node.name
     return Step(
         description=f"start {node.describe_service()}",

@@ -52,7 +52,7 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
     writes_only_files = True
     edits: tuple[LineEdit, ...] = field(name="lines")
     best_effort: bool = field(name="thorough", default=False)
-    """Continue after a refusal; for a rollback."""
+    """Whether it continues after a refusal, as a rollback must."""
 
     @property
     def changed_balancers(self) -> tuple[str, ...]:
@@ -106,7 +106,7 @@ def _predict_written_weight(snapshot: Snapshot, edit: LineEdit) -> Snapshot:
 
 
 def _predict_line(snapshot: Snapshot, edit: LineEdit) -> Snapshot:
-    """Only a line that is disabled, enabled or removed: the variants of any other are known to its plugin alone."""
+    """Return the snapshot after a line is disabled, enabled or removed. Only its plugin can predict other edits."""
     location = edit.location
     balancer = snapshot.find_balancer(location.balancer)
     backend = snapshot.find_backend(location.balancer, location.backend)

@@ -34,7 +34,7 @@ class SessionEnding(Immutable, kw_only=True):
     """What ends which sessions. It fits a plan and a result, because the end can follow the run."""
     fix: str
     is_expected: bool
-    """There are such sessions now, or probably."""
+    """Whether there are such sessions now, or probably are."""
 
 
 def list_ended_sessions(snapshot: Snapshot, op: Operation) -> list[str]:
@@ -103,7 +103,7 @@ def _make_reload_ending(snapshot: Snapshot, balancer: Balancer) -> SessionEnding
 
 
 def _describe_sessions(entries: list[PoolMember]) -> str:
-    """The number is that of the last read."""
+    """Return the sessions of these entries in words, with their number at the last read."""
     total = sum_sessions(entries)
     sessions = f"about {pluralize(total, 'session')}" if total else "any open sessions"
     return f"{sessions} of {join_names(entry.server for entry in entries)}"

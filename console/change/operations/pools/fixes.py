@@ -15,12 +15,12 @@ RETRY_FIX = "try again when it has been read"
 
 
 def describe_connection_fix(name: str) -> str:
-    """The way on for anything that the console cannot read."""
+    """Return the fix for anything that the console cannot read."""
     return f"restore the connection to {name}; `watchkeeper config test` shows what fails"
 
 
 def describe_unread_fix(part: AppServer | Balancer) -> str:
-    """A fault in its own files is no problem of the connection."""
+    """Return the fix for a part that cannot be read: in its own files if the fault is there, or else the connection."""
     reason = classify(part.reason)
     if reason.code is ReasonCode.CONFIGURATION and reason.fix:
         return f"{reason.fix} on {part.name}"
@@ -32,7 +32,7 @@ def describe_access_fix(name: str) -> str:
 
 
 def suggest_repair(snapshot: Snapshot, part: AppServer | Balancer) -> str:
-    """For one that was not seen up recently. Only actions that its node supports are named."""
+    """Return the fix for a part that was not seen up recently. Only actions that its node supports are named."""
     name = part.name
     node = snapshot.find_node(name)
     if part.reason == UNLISTED_REASON:
@@ -51,7 +51,7 @@ def suggest_repair(snapshot: Snapshot, part: AppServer | Balancer) -> str:
 
 
 def suggest_more_capacity(snapshot: Snapshot, others: Sequence[ServerEntry]) -> str:
-    """For backends in which these other servers do not serve: the least effort comes first."""
+    """Return the fix with the least effort for backends in which these other servers do not serve."""
     usable = [(s, entry) for s, entry in others if is_seen_up(s) and not s.entries_disabled_by_balancer]
     unrepaired = list_unrepaired_servers(snapshot)
     closed = {server.name for server, entry in usable if entry.admin is not Admin.READY and not entry.is_held_by_agent}

@@ -36,10 +36,13 @@ from console.ports.flags import (
 from console.watch.instances.plugin_instances import PluginInstances
 
 MIN_REQUESTS_PER_PEER = 8
-"""For rule 3. A server that still had its share would get none of them with a chance of about 0.1 % or less."""
+"""The requests that each peer must log (rule 3).
+
+A server that still had its share would get none of them with a chance of about 0.1 % or less.
+"""
 MAX_READ_PEERS = 3
 USUAL_REACTION_S = 10.0
-"""Before this time, a wait is normal, so no cause is named for it."""
+"""The time before which a wait is normal, so that no cause is named for it."""
 SETUP_FIX = "`watchkeeper config test` shows what to correct"
 
 
@@ -49,7 +52,7 @@ class RequestsHaveEnded(Immutable, Proof, tag="RequestsEnded"):
     waits_for_sessions = True
     backend_server: BackendServer
     wait_s: float
-    """For rule 6."""
+    """The wait that replaces what cannot be measured (rule 6)."""
 
     @property
     def description(self) -> str:
@@ -69,7 +72,7 @@ class RequestsHaveEnded(Immutable, Proof, tag="RequestsEnded"):
 
 
 class DrainMonitor(FlagMonitor):
-    """The reads of one step."""
+    """Reads a flagged server and its peers during one step, until the rules of this module hold."""
 
     def __init__(self, proof: RequestsHaveEnded, plugins: PluginInstances, deadline_s: float) -> None:
         super().__init__(proof, proof.backend_server, plugins)
@@ -86,11 +89,14 @@ class DrainMonitor(FlagMonitor):
         self._peer_counters: list[RequestCounter] = []
         self._have_peers_enough = False
         self._series_counters: list[RequestCounter] | None = None
-        """None until the series of rule 4 has been sent."""
+        """The counters that show where the series of rule 4 arrives; None until it has been sent."""
         self._has_series_spread = False
 
     async def _measure(self, plugin: KeepsFlags, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """The server's own log is read last, so that it has every request that the other reads rely on."""
+        """Read the server and its peers once, and return whether it is drained.
+
+        The server's own log is read last, so that it has every request that the other reads rely on.
+        """
         name = self._name
         check = await plugin.read_check_answer(name)
         if problem := _find_check_problem(check, snapshot, name):

@@ -15,11 +15,11 @@ from console.watch.instances.plugin_instances import PluginInstances
 READ_INTERVAL_S = 1.0
 PROBES_PER_SERVER = 2
 MAX_PROBES = 24
-"""In one round."""
+"""The most probes that one round sends."""
 
 
 class FlagMonitor(ABC):
-    """For one step. The server is read only while the snapshot satisfies the proof."""
+    """The base of a monitor that reads a server during one step, but only while the snapshot satisfies the proof."""
 
     def __init__(self, proof: Proof, entry: BackendServer, plugins: PluginInstances) -> None:
         self._proof = proof
@@ -29,7 +29,7 @@ class FlagMonitor(ABC):
         self._result = ProofResult(False, f"{entry.server} has not been read yet")
 
     async def evaluate(self, snapshot: Snapshot, since_s: float, *, sessions_ended: bool = False) -> ProofResult:
-        """With `sessions_ended`, the operator has accepted that requests fail."""
+        """Return the present result. With `sessions_ended`, the operator has accepted that requests fail."""
         result = self._proof.evaluate(snapshot, since_s)
         plugin = self._plugins.balancers.get(self._entry.balancer)
         if not result.is_satisfied:
@@ -48,7 +48,7 @@ class FlagMonitor(ABC):
     async def _measure(self, plugin: KeepsFlags, snapshot: Snapshot, since_s: float) -> ProofResult: ...
 
     async def _send_probes(self, snapshot: Snapshot) -> None:
-        """Requests to the clients' addresses, which the logs count like those of clients."""
+        """Send requests to the clients' addresses, which the logs count like those of clients."""
         count = min(MAX_PROBES, PROBES_PER_SERVER * len(snapshot.app_servers))
         await run_together(*(port.send_counted_request() for port in self._list_probes() for _ in range(count)))
 

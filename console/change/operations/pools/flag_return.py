@@ -25,7 +25,7 @@ class GetsRequestsAgain(Immutable, Proof, tag="GetsRequests"):
 
     backend_server: BackendServer
     wait_s: float
-    """For rule 3."""
+    """How long to wait for a request before the result says that none was seen (rule 3)."""
 
     @property
     def description(self) -> str:
@@ -41,7 +41,7 @@ class GetsRequestsAgain(Immutable, Proof, tag="GetsRequests"):
 
 
 class ReturnMonitor(FlagMonitor):
-    """The reads of one step."""
+    """Reads a server during one step, until its log shows a request or the wait is over."""
 
     def __init__(self, proof: GetsRequestsAgain, plugins: PluginInstances) -> None:
         super().__init__(proof, proof.backend_server, plugins)

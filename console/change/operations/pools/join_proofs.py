@@ -101,7 +101,7 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
         return replace(result, is_partly_applied=is_in_service and not result.is_satisfied)
 
     def _evaluate_service(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """A failed request is final; every other condition may still be met."""
+        """Return whether the server serves well. A failed request is final; every other condition may still be met."""
         entries = tuple(entry for entry, _ in self.weights)
         for pool in filter(None, (find_pool_member(snapshot, entry) for entry in entries)):
             if pool.errors or pool.errors_s:  # counted since the server was added

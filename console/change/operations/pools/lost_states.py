@@ -21,7 +21,7 @@ class ConfirmedStates:
         """The number of reloads at which each state was last set or seen."""
 
     def record(self, op: Operation, before: Snapshot, *, is_refused: bool) -> None:
-        """After a refusal, the states are unknown until the rollback sets them."""
+        """Note the states that an operation has set. After a refusal, they are unknown until the rollback sets them."""
         for location, admin in op.states if isinstance(op, SetAdminState) else ():
             self._states[location] = admin
             self._reloads[location] = _count_reloads(before, location)
@@ -29,7 +29,10 @@ class ConfirmedStates:
                 del self._states[location]
 
     def find_lost(self, snapshot: Snapshot) -> dict[BackendServer, Admin]:
-        """A state that changes without a reload was set by someone on purpose, so it is not lost."""
+        """Return the confirmed states that a reload has ended.
+
+        A state that changes without a reload was set by someone on purpose, so it is not lost.
+        """
         lost = {}
         for location, admin in self._states.items():
             entry = find_pool_member(snapshot, location)
@@ -54,7 +57,10 @@ def find_lost_states(snapshot: Snapshot, servers: Collection[str]) -> dict[Backe
 
 
 def make_restore_operation(snapshot: Snapshot, lost: Mapping[BackendServer, Admin]) -> SetAdminState | None:
-    """It never takes the last servers of a backend from its clients: the others may have failed since the plan."""
+    """Return the operation that sets the lost states again; None if there is nothing to set.
+
+    It never takes the last servers of a backend from its clients: the others may have failed since the plan.
+    """
     if not lost:
         return None
     if is_in_downtime(snapshot):  # only a standby has lost them

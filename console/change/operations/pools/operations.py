@@ -92,7 +92,7 @@ class SetAdminState(Immutable, _PoolChange, Operation, tag="SetAdmin"):
 
     states: tuple[tuple[BackendServer, Admin], ...]
     best_effort: bool = field(name="thorough", default=False)
-    """Continue after a refusal; for a rollback."""
+    """Whether it continues after a refusal, as a rollback must."""
     agents: Uncompared[AgentStates] = ()
     """The exceptions to the rule that an agent check is on while its server is ready."""
 
@@ -230,7 +230,7 @@ class DeleteServers(Immutable, _PoolChange, Operation, tag="DeleteServers"):
         return tuple(entry.balancer for entry in self.backend_servers)
 
     async def apply(self, plugins: PluginInstances) -> None:
-        """In all backends at once, because each command waits until the last connection to the server has closed."""
+        """Delete the server in all backends at once, because each command waits for its last connection to close."""
 
         async def delete(entry: BackendServer) -> None:
             await plugins.require_capability(AddsServers, entry.balancer).delete_server(entry.backend, entry.server)
@@ -243,7 +243,10 @@ class DeleteServers(Immutable, _PoolChange, Operation, tag="DeleteServers"):
             yield entry, plugin.delete_server_command(entry.backend, entry.server)
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
-        """A server stays in the configuration files; a prepared one without any backend is a spare again."""
+        """Return the snapshot without these entries.
+
+        A server stays in the configuration files; a prepared one without any backend is a spare again.
+        """
         for pool in (pool for server in snapshot.app_servers for pool in server.entries if pool.dynamic is False):
             if (entry := BackendServer(pool.balancer, pool.backend, pool.server)) in self.backend_servers:
                 snapshot = mark_server_missing(snapshot, entry, missing=True)
@@ -255,12 +258,15 @@ class DeleteServers(Immutable, _PoolChange, Operation, tag="DeleteServers"):
 
 
 async def apply_in_order(changes: Iterator[Awaitable[None]], best_effort: bool) -> None:
-    """Stop at the first refusal, unless `best_effort`. Raises Refused in preference to Unclear."""
+    """Await the changes one by one, up to the first refusal unless `best_effort`.
+
+    Raises Refused rather than Unclear.
+    """
     await _apply_side_by_side([changes], best_effort)
 
 
 async def _apply_side_by_side(sequences: Iterable[Iterator[Awaitable[None]]], best_effort: bool) -> None:
-    """Like `apply_in_order` for each sequence; a refusal stops all of them.
+    """Await the sequences side by side, each as in `apply_in_order`. A refusal stops all of them.
 
     Every change that was begun has ended when this raises, so that a rollback cannot overtake it.
     """

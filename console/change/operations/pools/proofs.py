@@ -25,7 +25,7 @@ class HasAdminState(Immutable, Proof, tag="AdminIs"):
 
     @property
     def description(self) -> str:
-        """By state: `app2 is draining on lb1 (app, web) and lb2 (app, web)`."""
+        """The expected states, such as `app2 is draining on lb1 (app, web) and lb2 (app, web)`."""
         clauses = []
         for admin in sorted({admin for _, admin in self.states}):
             entries = [entry for entry, state in self.states if state is admin]
@@ -61,7 +61,7 @@ class ServesTraffic(Immutable, Proof, tag="Serves"):
     servers_without_checks: tuple[BackendServer, ...] = field(name="unchecked", default=())
     """The backends without a health check, or in which the load balancer has disabled it: it only has to be ready."""
     slots: Uncompared[tuple[BackendServer, ...]] = ()
-    """Those of `backend_servers` that DNS assigns: the slots that the server has by then count instead."""
+    """The entries of `backend_servers` that DNS assigns. The slots that the server has by then count instead."""
 
     @property
     def description(self) -> str:
@@ -98,7 +98,7 @@ class HasWeight(Immutable, Proof, tag="WeightIs"):
 
     @property
     def description(self) -> str:
-        """By weight: `app2 has weight 50 on lb1 (app, web)`."""
+        """The expected weights, such as `app2 has weight 50 on lb1 (app, web)`."""
         clauses = []
         for weight in sorted({weight for _, weight in self.weights}):
             entries = [entry for entry, wanted in self.weights if wanted == weight]
@@ -146,12 +146,12 @@ def find_health_failure(
 
 
 def name_server(entry: BackendServer, entries: Iterable[BackendServer]) -> str:
-    """`the server pw1` if one of these load balancers has the same name, as on a shared machine."""
+    """Return the server's name; `the server pw1` if one of these load balancers has that name too."""
     return f"the server {entry.server}" if any(other.balancer == entry.server for other in entries) else entry.server
 
 
 def format_backends(entries: Iterable[BackendServer]) -> str:
-    """`lb1 (app, web) and lb2 (app, web)`."""
+    """Return the backends by load balancer, such as `lb1 (app, web) and lb2 (app, web)`."""
     backends: dict[str, list[str]] = {}
     for entry in entries:
         backends.setdefault(entry.balancer, []).append(entry.backend)

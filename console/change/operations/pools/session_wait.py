@@ -47,9 +47,9 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
     servers_without_counters: tuple[BackendServer, ...] = field(name="uncounted", default=())
     """The entries whose load balancer does not count sessions."""
     precedes_stop: Uncompared[bool] = False
-    """No requests may arrive that the stop would fail. Released plans have hashes without it."""
+    """Whether a stop follows, so that no requests may arrive either. Released plans have hashes without it."""
     precedes_maint: Uncompared[bool] = False
-    """Maintenance and another wait follow."""
+    """Whether maintenance and another wait follow."""
 
     @property
     def description(self) -> str:
@@ -83,12 +83,18 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
         return ProofResult(False, _describe_sessions(snapshot, pools, remaining))
 
     def _is_left_to_maint(self, pool: PoolMember, since_s: float) -> bool:
-        """A server with many sticky clients is never idle while it drains."""
+        """Whether the wait gives up on this entry, and leaves its sticky clients to the maintenance that follows.
+
+        A server with many sticky clients is never idle while it drains.
+        """
         is_busy = pool.sticky and pool.gets_late_requests and since_s >= STICKY_GRACE_S
         return self.precedes_maint and is_busy and not pool.maint_ending_rule
 
     def is_confirmed_by_requests(self, snapshot: Snapshot) -> bool:
-        """True unless certain clients can still reach the server: they may send far fewer requests than the others."""
+        """Whether other requests can confirm the drain: not if some clients can still reach the server.
+
+        These may send far fewer requests than the others.
+        """
         pools = filter(None, (find_pool_member(snapshot, entry) for entry in self.backend_servers))
         return not any(pool.bypasses or (pool.sticky and pool.admin is Admin.DRAIN) for pool in pools)
 
@@ -104,7 +110,7 @@ class WaitReason(Immutable):
 
 
 class SessionDrainMonitor:
-    """The reads of one step that waits for sessions; old workers are read at no other time."""
+    """Reads the old workers of load balancers while one step waits for sessions. They are read at no other time."""
 
     def __init__(self, proof: NoSessions, plugins: PluginInstances, deadline_s: float) -> None:
         self._proof = proof
@@ -154,7 +160,7 @@ class SessionDrainMonitor:
             self._workers[name] = workers
 
     def _find_reason(self, snapshot: Snapshot, pools: Sequence[PoolMember], since_s: float) -> WaitReason | None:
-        """None if this load balancer certainly has no session."""
+        """Return why this load balancer may still have sessions; None if it certainly has none."""
         name = pools[0].balancer
         workers = self._workers.get(name)
         server = pools[0].server
@@ -205,7 +211,7 @@ def _describe_workers(balancer: str, process_ids: Sequence[int]) -> str:
 
 
 def _choose_flag_deadline_s(deadline_s: float, wait_s: float) -> float:
-    """The default grows with the waits of the cluster file: the load balancer's reaction, and then the silence."""
+    """Return the deadline of a drain by flag. The default grows to cover the reaction and the silence after it."""
     return max(deadline_s, 2 * wait_s) if deadline_s == DEFAULT_DEADLINE_S else deadline_s
 
 

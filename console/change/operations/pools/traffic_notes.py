@@ -15,7 +15,7 @@ from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum
 from console.cluster.snapshot.activity import Effect
 
 MIN_SESSION_SHARE = 0.5
-"""With this part of the mean sessions of its peers, a returned server has its share."""
+"""The part of its peers' mean sessions from which a returned server counts as having its share."""
 
 
 def list_drain_notes(snapshot: Snapshot, server: AppServer, *, then_maint: bool = True) -> tuple[str, ...]:
@@ -52,7 +52,10 @@ def describe_reduced_share(server: AppServer) -> str:
 
 
 def list_kept_connection_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
-    """For every plan that lets clients reach a server. Uncounted connections may not exist, so they are background."""
+    """Yield the note that open connections stay on the other servers, for a plan that returns a server.
+
+    Uncounted connections may not exist, so they are only background.
+    """
     server = find_returned_server(snapshot, plan) if plan.steps else None
     if server is None:
         return
@@ -66,7 +69,7 @@ def list_kept_connection_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
 
 
 def describe_kept_connections(snapshot: Snapshot, server: AppServer) -> str:
-    """That a returned server has far fewer sessions than its peers, because theirs last; else empty."""
+    """Return a note if a returned server has far fewer sessions than its peers, because theirs last; else empty."""
     entries = []
     peers = []
     for entry in (entry for entry in server.entries if entry.serving and not entry.backup):
@@ -95,7 +98,7 @@ def _describe_staying(peers: Sequence[PoolMember]) -> str:
 
 
 def _list_balancers_that_end_connections(snapshot: Snapshot) -> set[str]:
-    """After a change of a server there, no connection stays; see ended_sessions.py."""
+    """Return the load balancers on which no connection outlasts a change of a server; see ended_sessions.py."""
     return {each.name for each in snapshot.balancers if each.facts.reloads_for_changes and each.facts.reload_limit}
 
 
@@ -132,7 +135,7 @@ def _list_agent_notes(server: AppServer) -> Iterator[str]:
 
 
 def _list_cut_off_notes(server: AppServer) -> Iterator[str]:
-    """Where requests arrive until the maintenance, and the maintenance ends them."""
+    """Yield a note on the backends where requests arrive until the maintenance, which then ends them."""
     reached = (entry for entry in server.entries if entry.sticky or entry.bypasses)
     if ending := [entry for entry in reached if entry.maint_ending_rule and entry.admin is not Admin.MAINT]:
         yield (
@@ -142,7 +145,7 @@ def _list_cut_off_notes(server: AppServer) -> Iterator[str]:
 
 
 def _list_kept_client_notes(server: AppServer) -> Iterator[str]:
-    """For a drain with `--sticky keep`."""
+    """Yield notes on the clients that still reach the server after a drain with `--sticky keep`."""
     name = server.name
     if pinned := [entry for entry in server.entries if entry.sticky]:
         yield f"Clients with a sticky session in {join_backend_names(pinned)} can still reach {name}."
@@ -159,7 +162,10 @@ def _list_alias_notes(server: AppServer) -> Iterator[str]:
 
 
 def _list_connection_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
-    """Where sessions are not counted, this is only background: there may be no such connection."""
+    """Yield a note on the long connections that stay on the server.
+
+    Where sessions are not counted, this is only background: there may be no such connection.
+    """
     ending = _list_balancers_that_end_connections(snapshot)
     entries = [e for e in server.entries if e.long_connections and e.sessions != 0 and e.balancer not in ending]
     if not entries:

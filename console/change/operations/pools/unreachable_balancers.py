@@ -47,7 +47,7 @@ def check_no_clients_are_lost(snapshot: Snapshot, balancer: Balancer, server: Ap
 
 
 def _describe_lack_of_clients(snapshot: Snapshot, balancer: Balancer) -> str:
-    """Empty unless it is known to have none."""
+    """Return the evidence that this load balancer has no clients; empty unless that is known."""
     if has_clients(snapshot, balancer) is not False:
         return ""
     if holders := list_other_holders(snapshot, balancer):
@@ -56,7 +56,10 @@ def _describe_lack_of_clients(snapshot: Snapshot, balancer: Balancer) -> str:
 
 
 def _describe_failure(snapshot: Snapshot, server: AppServer) -> str:
-    """Empty unless it answers only errors, or is down and serves no client. Silence may be the console's fault."""
+    """Return the evidence that the server answers only errors, or is down and serves no client; else empty.
+
+    Silence is no evidence, because it may be the console's fault.
+    """
     if _sends_only_errors(snapshot, server):
         return f"none that succeed, {server.name} answers only with errors"
     serves_clients = any(entry.serving and not entry.fault for entry in server.entries)
@@ -65,7 +68,10 @@ def _describe_failure(snapshot: Snapshot, server: AppServer) -> str:
 
 
 def _may_refuse_only_console(snapshot: Snapshot, server: AppServer) -> bool:
-    """The firewall that keeps the console from a load balancer may reject its health checks too."""
+    """Whether the server may refuse connections only from this console.
+
+    The firewall that keeps the console from a load balancer may reject its health checks too.
+    """
     if classify(server.reason).code is not ReasonCode.CONNECTION_REFUSED:
         return False
     node = snapshot.find_node(server.name)
