@@ -11,9 +11,9 @@ from console.cluster.sizing import get_effective_size
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
 
 MAX_CAPACITY_USAGE = 0.8
-"""Above this part of a server's capacity there is too little reserve."""
+"""The part of a server's capacity above which there is too little reserve."""
 MAX_EXTRAPOLATION_FACTOR = 2.0
-"""CPU use is not extrapolated to a peak that exceeds the current traffic by more than this factor."""
+"""The largest factor by which the peak may exceed the current traffic, for CPU use to be extrapolated to it."""
 
 
 class Headroom(Immutable, kw_only=True):
@@ -22,7 +22,7 @@ class Headroom(Immutable, kw_only=True):
     label: str
     current: str = "unknown"
     after_node_loss: str = "unknown"
-    """With one server or member lost: the one whose loss has the largest impact."""
+    """The value after the loss of one server or member: the one whose loss has the largest impact."""
     is_sufficient: bool | None = None
     """Whether it is enough with one lost; None while that is unknown."""
 
@@ -31,9 +31,9 @@ class CpuUse(Immutable, kw_only=True):
     """CPU use of the serving application servers at the peak, estimated from their own use now."""
 
     current_fraction: float
-    """As a share of all their CPUs."""
+    """The use as a share of all their CPUs."""
     fraction_after_node_loss: float
-    """The same without the server that has most CPUs."""
+    """The same share without the server that has most CPUs."""
     is_sufficient: bool | None
     """Whether that leaves room; None if the current traffic is too far below the peak to rule it out."""
     extra_servers_needed: int
@@ -52,7 +52,10 @@ def measure_headroom(snapshot: Snapshot) -> tuple[Headroom, ...]:
 
 
 def count_needed_servers(snapshot: Snapshot) -> int | None:
-    """Servers that hold the peak sessions at MAX_CAPACITY_USAGE with one lost; None while limit or peak is unknown."""
+    """Return how many servers hold the peak's sessions at MAX_CAPACITY_USAGE with one of them lost.
+
+    None while the limit or the peak is unknown.
+    """
     limits = [limit for server in snapshot.app_servers if (limit := sum_session_limits(server))]
     sessions = snapshot.load.peak_sessions
     if not limits or not snapshot.load.window_s or sessions is None:
@@ -147,7 +150,10 @@ def _measure_members(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
 def _make_row(
     label: str, now: int, after_loss: int, enough: bool, parts: Iterable[AppServer | Balancer | Member]
 ) -> Headroom:
-    """A number of parts that are up; it is unknown if too few are known to be up and others may be."""
+    """Return the row for a number of nodes that are up.
+
+    It is unknown if too few are known to be up, and others may be.
+    """
     if not enough and any(part.health is Health.UNKNOWN for part in parts):
         return Headroom(label=label)
     return Headroom(label=label, current=str(now), after_node_loss=str(after_loss), is_sufficient=enough)

@@ -42,13 +42,13 @@ CPU_MEASURING_HINT = "to measure it, add a `size` table whose plugin reads the C
 MAX_MEMORY_USAGE = 0.9
 MIN_DAYS_UNTIL_FULL = 30
 PLANNING_HORIZON_DAYS = 180
-"""A recommended disk is meant to last this long at the recorded rate of growth."""
+"""How long a recommended disk is meant to last at the recorded rate of growth."""
 MAX_SHOWN_DAYS = 1000
 MIN_GROWTH_FACTOR = 1.5
 MAX_GROWTH_FACTOR = 4.0
 """Limits of the recommended size: a burst of writes must not lead to a huge disk, which cannot shrink."""
 MIN_OBSERVATION_TIME_S = 300.0
-"""A peak seen over less time than this does not prove that a cluster is large enough."""
+"""The time of observation that a peak needs to prove that a cluster is large enough."""
 
 
 class Advice(Immutable):
@@ -97,7 +97,10 @@ def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:
 
 
 def _advise_on_members(snapshot: Snapshot) -> Iterator[Advice]:
-    """Three or more with data, an odd number of votes, and no failure domain that holds the majority."""
+    """Yield advice on the members.
+
+    The set needs three or more with data, an odd number of votes, and no failure domain that holds the majority.
+    """
     replica_set = snapshot.replica_set
     name = replica_set.title
     total = sum(m.voting and m.data_bearing for m in replica_set.members)
@@ -131,7 +134,7 @@ def _advise_on_members(snapshot: Snapshot) -> Iterator[Advice]:
 
 
 def _advise_on_lag(snapshot: Snapshot) -> Iterator[Advice]:
-    """Members that do not keep up with the Primary need faster hardware."""
+    """Advise faster hardware for members that do not keep up with the Primary."""
     lags = [(m.lag_s, m.name) for m in snapshot.replica_set.members if m.up and not m.delay_s and m.lag_s is not None]
     lagging = [(lag_s, name) for lag_s, name in lags if lag_s > MAX_CAUGHT_UP_LAG_S]
     if lagging:
@@ -143,7 +146,7 @@ def _advise_on_lag(snapshot: Snapshot) -> Iterator[Advice]:
 
 
 def _advise_on_servers(snapshot: Snapshot) -> Iterator[Advice]:
-    """Enough to carry the peak with one of them lost, by their sessions and by their CPU use."""
+    """Advise enough servers to carry the peak with one of them lost, by their sessions and by their CPU use."""
     total = sum(bool(server.entries) for server in snapshot.app_servers)
     needed = count_needed_servers(snapshot)
     yield from _advise_on_idle_servers(snapshot, total)
@@ -231,7 +234,7 @@ def _advise_on_memory(snapshot: Snapshot) -> Iterator[Advice]:
 
 
 def _advise_on_cache(snapshot: Snapshot) -> Iterator[Advice]:
-    """A larger cache for members whose data does not fit; it need not, as long as the working set does."""
+    """Advise a larger cache for members whose data does not fit. It need not fit, as long as the working set does."""
     for member in snapshot.replica_set.members:
         data = member.data_bytes
         cache = member.cache_bytes
@@ -269,7 +272,7 @@ def _advise_on_vendor_sizing(snapshot: Snapshot, sizing: Sizing | None, users: i
 
 
 def _advise_on_shared_machines(snapshot: Snapshot, row: SizingRow, source: str) -> Iterator[Advice]:
-    """A machine needs what all its servers and members need together."""
+    """Advise enlarging each machine that is smaller than what all its servers and members need together."""
     need_by_role = {"app": row.app, "member": row.member}
     for machine in list_shared_machines(snapshot.nodes):
         needs = [need_by_role[role] for node in machine.nodes for role in node.roles if role in need_by_role]
@@ -309,7 +312,7 @@ def _list_disk_forecasts(snapshot: Snapshot) -> Iterator[Advice]:
 
 
 def describe_growth(member: Member, growth: DiskGrowth) -> str:
-    """Completes "The disk …"; empty while its size is unknown."""
+    """Return the words that complete "The disk …" with its growth; empty while its size is unknown."""
     if member.disk_bytes is None or member.disk_used_bytes is None:
         return ""
     basis = f"recorded over {format_rounded_duration(growth.span_s)}"
@@ -340,7 +343,7 @@ def _suggest_using_spare_node(action: str, names: Iterable[str]) -> str:
 
 
 def _suggest_checking_unknown_nodes(names: Iterable[str]) -> str:
-    """Nothing is recommended for a node that may be up."""
+    """Return the advice to check these nodes first. Nothing else is recommended for a node that may be up."""
     return f"Check {join_names(names)} first: the state is unknown."
 
 
@@ -350,5 +353,5 @@ def _suggest_resize(node: Node) -> str:
 
 
 def _format_count_as_word(number: int, noun: str) -> str:
-    """`one member`, `2 members`."""
+    """Return a count with its noun, such as `one member` or `2 members`."""
     return f"one {noun}" if number == 1 else f"{number} {noun}s"

@@ -33,7 +33,7 @@ class BackendSessionPeaks:
         self._peaks: dict[str, SlidingMaximum] = {}
 
     def add_if_due(self, view: BalancerView, at_s: float) -> None:
-        """`at_s` is by the monotonic clock."""
+        """Add the sessions of a reading, if a sample is due. `at_s` is by the monotonic clock."""
         watched_s = at_s - self._since_s
         is_due = watched_s < self._sample_interval_s or at_s - self._added_s >= self._sample_interval_s
         if view.health is not Health.UP or not is_due:
@@ -59,7 +59,10 @@ class BackendSessionPeaks:
 
 
 def _count_sessions(view: BalancerView) -> Counter[str]:
-    """By backend, with those that wait in a queue. A backend without any counted server is left out."""
+    """Return the sessions of each backend, with those that wait in a queue.
+
+    A backend without any counted server is left out.
+    """
     counts = Counter[str]()
     for entry in view.servers:
         if entry.sessions is not None:

@@ -13,19 +13,19 @@ from console.cluster.snapshot.bypass import RECENT_REQUEST_S
 from console.cluster.views import BalancerView
 
 MIN_CLIENT_RATE_PER_S = 0.01
-"""Below this, the rate is what rounding leaves of the console's own probes."""
+"""The rate below which only the rounding of the console's own probes is left."""
 
 
 class _Reading(NamedTuple):
     state: tuple[object, ...]
-    """A new process or a new state of the entry begins a new count."""
+    """The process and the state of the entry. A change of either begins a new count."""
     expected_count: float
     """What the counter can reach without a new request: open ones may still be counted, or be repeated."""
     last_request_s: float
 
 
 _Readings = dict[tuple[str, str], _Reading]
-"""Of one load balancer, by backend and server."""
+"""The readings of one load balancer, by backend and server."""
 
 
 class LateRequestTracker:
@@ -35,7 +35,10 @@ class LateRequestTracker:
         self._readings: dict[str, _Readings] = {}
 
     def mark(self, view: BalancerView, measured: BalancerView, at_s: float) -> BalancerView:
-        """`measured` with `gets_late_requests`. It is `view` with rates, but its counters may be older."""
+        """Return `measured` with `gets_late_requests` set.
+
+        `measured` is `view` with rates, but its counters may be older.
+        """
         if view.health is not Health.UP or view.facts.is_counted_in_logs:  # a log also has those that were in flight
             return measured
         before = self._readings.get(view.balancer)
@@ -73,6 +76,6 @@ def _follow(readings: _Readings | None, view: BalancerView, entry: PoolMember, a
 
 
 def _has_only_probes(entry: PoolMember) -> bool:
-    """A stick table binds the console's probes like any client."""
+    """Whether all requests of a sticky entry are probes. A stick table binds the console's probes like any client."""
     has_answers = entry.traffic is not None and entry.traffic.answered > 0
     return entry.sticky and has_answers and (entry.requests_s or 0.0) < MIN_CLIENT_RATE_PER_S

@@ -27,7 +27,7 @@ class SlidingMaximum:
         self._candidates.append((at_s, value))
 
     def find_max(self, since_s: float) -> float | None:
-        """The highest value since then, and forget the older ones; None if there is none."""
+        """Return the highest value since then, and forget the older ones; None if there is none."""
         while self._candidates and self._candidates[0][0] < since_s:
             self._candidates.popleft()
         return self._candidates[0][1] if self._candidates else None

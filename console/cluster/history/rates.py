@@ -52,17 +52,17 @@ class _BalancerMeters:
     def __init__(self, view: BalancerView) -> None:
         self.process = view.process_id, view.facts.worker_id
         self.routes: dict[tuple[bool, str], TrafficMeter] = {}
-        """By whether it is a frontend, and by name."""
+        """The meter of each route, by whether it is a frontend, and by name."""
         self.servers: dict[tuple[str, str], TrafficMeter] = {}
         self.out_of_service: set[tuple[str, str]] = set()
         self.slowdowns: defaultdict[str, SlowdownDetector] = defaultdict(SlowdownDetector)
         self.scattered_errors: defaultdict[str, ScatteredErrorDetector] = defaultdict(ScatteredErrorDetector)
         self.refusals: dict[str, list[RefusalJudge]] = {}
-        """By backend: one for 4xx answers, and one for redirects."""
+        """The judges of each backend: one for 4xx answers, and one for redirects."""
         self.refused_for_s = 0.0
-        """Until the next interval: for how long the refusals have lasted that have just turned out to be a fault."""
+        """How long the refusals have lasted that have just turned out to be a fault; reset by the next interval."""
         self.was_refusing = False
-        """In the latest interval, the load balancer itself has refused all clients of a frontend or backend."""
+        """Whether the load balancer itself has refused all clients of a frontend or backend in the latest interval."""
 
 
 class RateTracker:
@@ -173,7 +173,10 @@ class RateTracker:
         meters: _BalancerMeters,
         at_s: float,
     ) -> None:
-        """What the backends got; and what the load balancer answered itself, unless that was only for a scanner."""
+        """Add the latest interval to what clients got.
+
+        That is what the backends got, and what the load balancer answered itself, unless that was only for a scanner.
+        """
         frontends = routes[True]
         backends = routes[False]
         counted = add_up([meter.latest for meter in backends])
@@ -218,7 +221,10 @@ def _get_counted_s(view: BalancerView) -> float:
 
 
 def _excuse_late_errors(view: BalancerView, meters: _BalancerMeters, at_s: float) -> None:
-    """The backend of a server and one of the frontends count its errors too."""
+    """Excuse the errors of requests whose clients gave up long ago.
+
+    The backend of a server and one of the frontends count its errors too.
+    """
     for entry in view.servers:
         server = meters.servers.get((entry.backend, entry.server))
         if server and (count := server.late_errors.count_new(entry, at_s)):
@@ -244,7 +250,10 @@ def _measure_routes(
     *,
     reloaded: bool,
 ) -> dict[bool, list[TrafficMeter]]:
-    """The meters that have ended an interval; like `sides`, by whether they are those of frontends."""
+    """Add a reading to the meters of the routes, and return those that have ended an interval.
+
+    Like `sides`, the result is by whether they are those of frontends.
+    """
     counted: dict[bool, list[TrafficMeter]] = {True: [], False: []}
     all_servers = list(chain.from_iterable(by_backend.values()))
     for is_frontend, routes in sides.items():
@@ -268,7 +277,7 @@ def _count_passed_on(route: TrafficMeter, servers: Sequence[tuple[PoolMember, Tr
 def _read_servers(
     view: BalancerView, meters: _BalancerMeters, at_s: float, *, reloaded: bool
 ) -> dict[str, list[ServerReading]]:
-    """By backend, each server with its meter and its new answers."""
+    """Return each server with its meter and its new answers, by backend."""
     _excuse_late_errors(view, meters, at_s)
     by_backend: defaultdict[str, list[ServerReading]] = defaultdict(list)
     known = meters.servers
@@ -285,7 +294,7 @@ def _read_servers(
 
 
 def _restart_returned_servers(readings: Sequence[ServerReading], at_s: float) -> bool:
-    """Forget their failures, because they may have been repaired. Returns whether any had some."""
+    """Forget the failures of returned servers, which may have been repaired. Return whether any had some."""
     returned = [reading for reading in readings if reading.has_returned]
     had_failures = any(reading.meter.recent.failed for reading in returned)
     for reading in returned:
@@ -311,7 +320,10 @@ def _judge_backend(
 def _follow_slowdown(
     detector: SlowdownDetector, backend: Route, meter: TrafficMeter, servers: Sequence[tuple[PoolMember, TrafficMeter]]
 ) -> None:
-    """Servers that are slower than their peers begin no slowdown of the backend: they have findings of their own."""
+    """Give the latest interval of a backend to its detector of slowdowns.
+
+    Servers that are slower than their peers begin no slowdown of the backend: they have findings of their own.
+    """
     has_outlier = not meter.symptom and any(server.symptom is Symptom.WAITING for _, server in servers)
     parts = [server.intervals for _, server in servers] or [meter.intervals]
     probe_answers = backend.probe_traffic.succeeded if backend.probe_traffic else 0
@@ -329,7 +341,7 @@ def _add_slowdown(backend: Route, detector: SlowdownDetector) -> Route:
 
 
 def _find_usual_response_ms(servers: Sequence[tuple[PoolMember, TrafficMeter]]) -> float:
-    """That of one of the quicker servers, so that two slow ones of three are still outliers."""
+    """Return the response time of one of the quicker servers, so that two slow ones of three are still outliers."""
     times = sorted(
         max(meter.recent.response_ms or 0.0, meter.slowest_past_ms)
         for entry, meter in servers
@@ -341,7 +353,10 @@ def _find_usual_response_ms(servers: Sequence[tuple[PoolMember, TrafficMeter]]) 
 def _apply_meter[PartT: (PoolMember, Route)](
     part: PartT, meter: TrafficMeter, at_s: float, probe_shares: dict[str, float]
 ) -> PartT:
-    """The rates are those of clients. Faults are judged with the probes, which show a failing server as well."""
+    """Return the server or route with the rates, outcomes and fault that its meter shows.
+
+    The rates are those of clients. Faults are judged with the probes, which show a failing server as well.
+    """
     saturated = meter.check_saturation(part, at_s)
     values = RATE_FIELD_DEFAULTS | {"saturated": bool(saturated)}
     if part.requests is None or part.errors is None:

@@ -55,10 +55,10 @@ class NodeSample(Immutable, kw_only=True):
 
 
 class Sample(Immutable, kw_only=True):
-    """The whole cluster at one time; None was unknown then."""
+    """The measurements of the whole cluster at one time; a value is None if it was unknown then."""
 
     at_s: float
-    """By the monotonic clock."""
+    """When it was taken, by the monotonic clock."""
     requests_per_s: float | None
     errors_per_s: float | None
     sessions: int | None
@@ -87,15 +87,18 @@ class History:
         self._peaks = PeakTracker()
         self._load = Load()
         self._backend_peaks: dict[str, BackendSessionPeaks] = {}
-        """By load balancer."""
+        """The peaks of sessions, by load balancer."""
 
     @property
     def samples(self) -> tuple[Sample, ...]:
-        """The oldest first."""
+        """All samples, the oldest first."""
         return tuple(self._samples)
 
     def sample_if_due(self, now_s: float, get_snapshot: Callable[[], Snapshot]) -> None:
-        """`now_s` is by the monotonic clock; the first sample is due one interval after the first call."""
+        """Take a sample if one is due; the first is due one interval after the first call.
+
+        `now_s` is by the monotonic clock.
+        """
         if self._since_s is None:
             self._since_s = now_s
         last_s = self._samples[-1].at_s if self._samples else self._since_s
@@ -110,7 +113,10 @@ class History:
             self._load = self._peaks.compute_load(oldest_s, now_s - max(self._since_s, oldest_s - SAMPLE_INTERVAL_S))
 
     def add_balancer_reading(self, view: BalancerView, at_s: float) -> None:
-        """A command has made its plan before the first sample is due, so the sessions are taken from the readings."""
+        """Note the sessions of a load balancer's backends.
+
+        They are taken from each reading, because a command has made its plan before the first sample is due.
+        """
         if view.balancer not in self._backend_peaks:
             self._backend_peaks[view.balancer] = BackendSessionPeaks(at_s, SAMPLE_INTERVAL_S, RETENTION_S)
         self._backend_peaks[view.balancer].add_if_due(view, at_s)
@@ -170,7 +176,7 @@ def sum_known_values(rates: Iterable[float | None]) -> float | None:
 
 
 def _sum_error_rates(snapshot: Snapshot, entries: Iterable[PoolMember]) -> float | None:
-    """With the errors of the load balancers themselves, where they are counted."""
+    """Return the errors per second, with those of the load balancers themselves where they are counted."""
     totals = (
         sum_known_values(map(count_errors_per_s, snapshot.balancers)),
         sum_known_values([entry.errors_s for entry in entries]),

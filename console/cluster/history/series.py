@@ -16,9 +16,9 @@ class Series(Immutable, kw_only=True):
 
     title: str
     unit: str
-    """Empty for a plain number."""
+    """Its unit; empty for a plain number."""
     points: tuple[DataPoint, ...]
-    """The oldest first."""
+    """Its values, the oldest first."""
     maximum: float | None = None
     """The highest possible value, if there is one."""
     span_s: float = RETENTION_S
@@ -37,7 +37,7 @@ class _Metric(Immutable):
     read: Callable[[Any], float | None]
     maximum: float | None = None
     fallback: _Metric | None = None
-    """Shown in its place if it has no value in the whole chart."""
+    """The metric that is shown in its place if it has no value in the whole chart."""
     needs_counters: bool = False
     counts_failures: bool = False
 
@@ -97,7 +97,7 @@ def make_node_series(
 
 
 def _list_measurable(metrics: Iterable[_Metric], samples: Sequence[Sample]) -> list[_Metric]:
-    """Without those whose charts would stay empty for ever."""
+    """Return the metrics without those whose charts would stay empty for ever."""
     is_counted = not samples or samples[-1].may_count_requests
     return [metric for metric in metrics if is_counted or not metric.needs_counters]
 

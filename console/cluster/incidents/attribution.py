@@ -33,13 +33,13 @@ from console.cluster.snapshot import Finding, Severity, Snapshot, SuccessState
 from console.cluster.snapshot.machines import find_shared_machine
 
 SIMULTANEOUS_FAILURE_WINDOW = timedelta(seconds=8)
-"""Nodes that fail together are noticed up to this far apart."""
+"""How far apart nodes that fail together may be noticed."""
 MAX_CONSEQUENCE_DELAY = timedelta(seconds=30)
-"""A consequence can be noticed this long after its cause: an election or a timeout may lie between them."""
+"""How long after its cause a consequence can be noticed. An election or a timeout may lie between them."""
 MAX_MACHINE_DETECTION_DELAY = timedelta(minutes=1)
-"""A machine counts as silent only after the checks of all load balancers have missed its server."""
+"""How long it can take to notice a silent machine. The checks of all load balancers must first miss its server."""
 COUNTED_LAYERS = {Layer.ANSWERS, Layer.POOL}
-"""Their findings come from the requests that the load balancers have sent to servers."""
+"""The layers whose findings come from the requests that the load balancers have sent to servers."""
 
 
 def find_related_incident(problem: Problem, incidents: Collection[Incident], snapshot: Snapshot) -> Incident | None:
@@ -61,7 +61,10 @@ def is_remainder_of(problem: Problem, incident: Incident, now: datetime) -> bool
 
 
 def _is_same_lost_machine(problem: Problem, incident: Incident, snapshot: Snapshot) -> bool:
-    """Whether rule 1 applies. A member that has been down for an hour is not a part of the loss of its machine."""
+    """Whether the problem and a lasting one of the incident are the silence of one machine.
+
+    A member that has been down for an hour is not a part of the loss of its machine.
+    """
     machine = find_shared_machine(snapshot.nodes, problem.subject)
     if machine is None or not _is_silence(problem, snapshot):
         return False
@@ -71,7 +74,10 @@ def _is_same_lost_machine(problem: Problem, incident: Incident, snapshot: Snapsh
 
 
 def _is_silence(problem: Problem, snapshot: Snapshot) -> bool:
-    """A server that gets no answer from a member elsewhere is silent too, so its host must be silent with it."""
+    """Whether a problem is the silence of a host or a member.
+
+    A server that gets no answer from a member elsewhere is silent too, so its host must be silent with it.
+    """
     node = snapshot.find_node(problem.subject)
     return problem.code == SILENT_MACHINE_CODE or is_timing_out(node) or is_member_silent(problem.subject, snapshot)
 
@@ -101,7 +107,10 @@ def _has_independent_cause(problem: Problem, incident: Incident, snapshot: Snaps
 
 
 def _are_independent(first: Finding, second: Finding) -> bool:
-    """A load balancer does not make the servers fail the requests of another one, nor the other way round."""
+    """Whether neither of two causes can lead to the other.
+
+    A load balancer does not make the servers fail the requests of another one, nor the other way round.
+    """
     layers = {get_layer(first), get_layer(second)}
     is_same_balancer = first.subject.partition("/")[0] == second.subject.partition("/")[0]
     return Layer.BALANCER in layers and bool(layers & COUNTED_LAYERS) and not is_same_balancer
@@ -120,7 +129,11 @@ def _list_with_lasting_fault(problem: Problem, incidents: Collection[Incident], 
 
 
 def _rate(incident: Incident, now: datetime) -> tuple[bool, bool, bool, datetime]:
-    """A fault that still lasts, then a recent one, then one that is not of an application server, which does least."""
+    """Return how likely an incident is to own a new problem; higher is likelier.
+
+    A fault that still lasts counts first, then a recent one, then one that is not of an application server, which does
+    least.
+    """
     active = [p for p in incident.problems if p.ended_at is None and p.code not in UNCERTAIN_PROBLEM_CODES]
     is_shared = any(problem.tier != "app" and problem.cause_layer < CauseLayer.APPLICATION for problem in active)
     return bool(active), now - incident.started_at <= MAX_CONSEQUENCE_DELAY, is_shared, incident.started_at

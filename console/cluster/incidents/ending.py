@@ -10,7 +10,7 @@ from console.cluster.incidents.naming import describe_election, join_node_names
 from console.cluster.snapshot import Health
 
 MAX_READ_DELAY = timedelta(seconds=5)
-"""The console may see a repair this much later than clients do."""
+"""How much later than clients the console may see a repair."""
 
 
 class Ending(NamedTuple):
@@ -45,7 +45,10 @@ def find_ending(incident: Incident) -> Ending | None:
 
 
 def _find_event(incident: Incident, earliest: datetime, latest: datetime) -> tuple[Ending, set[str]]:
-    """Also the words of which one is in the title of an action that has caused the event."""
+    """Return the election, recovery or removal that has ended an incident in this period.
+
+    Also return some words, of which the title of an action that has caused that event has one.
+    """
     # Servers that failed with the database recover with it, and one that "fails requests" also stops that in a drain.
     recovered = {
         problem.subject

@@ -15,7 +15,7 @@ MAX_CANDIDATES = 20
 
 class _Candidate(NamedTuple):
     evidence: Evidence
-    """The newest with that first piece."""
+    """The newest evidence that begins with this quote or fact."""
     shown_s: float
 
 
@@ -63,7 +63,10 @@ def has_same_statements(first: Evidence | None, second: Evidence | None) -> bool
 
 
 def _rate_quote(candidate: _Candidate, incident: Incident) -> tuple[float, ...]:
-    """The cause can become more precise; evidence on the present one counts more than that on a former one."""
+    """Return how good the quotes of a candidate are; higher is better.
+
+    The cause can become more precise; evidence on the present one counts more than that on a former one.
+    """
     quotes = candidate.evidence.quotes
     is_certain = any(not quote.is_doubtful for quote in quotes)
     return is_certain, candidate.evidence.finding[1] in incident.cause.subjects, bool(quotes), candidate.shown_s

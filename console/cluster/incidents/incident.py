@@ -17,26 +17,26 @@ from console.cluster.snapshot.outcomes import Traffic, join_periods
 ServiceName = Literal["requests", "writes"]
 IncidentKind = Literal["incident", "change", "event"]
 MIN_SHOWN_DURATION_S = 0.05
-"""A shorter one would be shown as 0.0 s."""
+"""The shortest duration that is shown as a number. A shorter one would be shown as 0.0 s."""
 
 
 class Interruption(Immutable, kw_only=True):
-    """Requests or writes failed: from the last success to the next."""
+    """A period in which requests or writes failed: from the last success to the next."""
 
     service: ServiceName
     started_at: datetime
     ended_at: datetime | None = None
     """None while it lasts."""
     is_duration_measured: bool = field(default=False, name="is_measured")
-    """Both ends come from real requests or writes; otherwise they are estimated from states."""
+    """Whether both ends come from real requests or writes; otherwise they are estimated from states."""
     is_partial: bool = False
-    """For most of the time, some of them succeeded."""
+    """Whether some of them succeeded for most of the time."""
     complete_s: float | None = None
-    """For how long all of them failed, if only some did for the rest of the time."""
+    """How long all of them failed, if only some did for the rest of the time."""
     is_duration_lower_bound: bool = field(name="is_minimum", default=False)
-    """It began or ended while the cluster was not observed, so it may have been longer."""
+    """Whether it began or ended while the cluster was not observed, so that it may have been longer."""
     is_waiting: bool = False
-    """They only waited: none is known to have failed."""
+    """Whether they only waited: none is known to have failed."""
     traffic: Traffic | None = None
     """What was counted meanwhile; None if the counters show nothing of it."""
 
@@ -46,7 +46,7 @@ class Interruption(Immutable, kw_only=True):
 
     @property
     def counts(self) -> dict[str, float] | None:
-        """As in JSON documents, whose keys never change."""
+        """The counted outcomes as in JSON documents, whose keys never change."""
         names = ("succeeded", "failed", "delayed", "abandoned", "longest_wait_s")
         return {name: round(getattr(self.traffic, name), 3) for name in names} if self.traffic else None
 
@@ -69,14 +69,14 @@ class OperatorAction(Immutable, kw_only=True):
     at: datetime
     operator: str
     title: str
-    """`start db2`."""
+    """Its action and target, such as `start db2`."""
     run_id: str = field(default="", name="run")
     reason: str = ""
     outcome: str = ""
-    """Empty while it runs, or if it is not in the local journal."""
+    """Its result; empty while it runs, or if it is not in the local journal."""
 
     def describe(self) -> str:
-        """`start db2 by ann: done (repair)`."""
+        """Return a text such as `start db2 by ann: done (repair)`."""
         label = {Outcome.INTERRUPTED.value: "unfinished", Outcome.RECORDED.value: ""}.get(self.outcome, self.outcome)
         outcome = f": {label}" if label else ""
         reason = f" ({self.reason})" if self.reason else ""
@@ -98,22 +98,22 @@ class Problem(Immutable, kw_only=True):
     """One thing that was wrong during an incident."""
 
     code: str
-    """Usually that of a finding."""
+    """The kind of problem; usually the code of a finding."""
     cause_layer: CauseLayer = field(name="level")
     tier: str
     subject: str
     message_template: str = field(name="wording")
-    """With `{}` for one or more subjects: `{} failed`."""
+    """Its words, with `{}` for one or more subjects: `{} failed`."""
     evidence: str = ""
     domain: str = ""
     is_consequence: bool = False
-    """For most of its time, the findings explained it with another problem of its incident."""
+    """Whether the findings explained it with another problem of its incident for most of its time."""
     started_at: datetime
     ended_at: datetime | None = None
 
     @property
     def key(self) -> tuple[str, str]:
-        """The findings on one node are one problem, which becomes clearer with time."""
+        """The identity of the problem. The findings on one node are one problem, which becomes clearer with time."""
         return self.tier if self.cause_layer in (CauseLayer.NODE, CauseLayer.APPLICATION) else self.code, self.subject
 
 
@@ -122,7 +122,7 @@ class Cause(Immutable, kw_only=True):
 
     code: str
     text: str
-    """`db1 failed`."""
+    """The cause in words, such as `db1 failed`."""
     subjects: tuple[str, ...] = ()
     evidence: str = ""
 
@@ -133,16 +133,16 @@ class Consequence(Immutable, kw_only=True):
     at: datetime
     text: str
     is_major: bool = False
-    """It is a part of the title."""
+    """Whether it is a part of the incident's title."""
 
 
 class PrimaryElection(Immutable, kw_only=True):
-    """A member became Primary."""
+    """An election in which a member became Primary."""
 
     at: datetime
     term: int | None
     member: str
-    """Empty if unknown."""
+    """The member that was elected; empty if unknown."""
     is_reelection: bool = False
 
 
@@ -150,16 +150,16 @@ class Incident(Immutable, kw_only=True):
     """One row of the timeline: a failure, a change of an operator, or another event."""
 
     id: str
-    """Never changes, and is safe in a file name."""
+    """An ID that never changes, and is safe in a file name."""
     kind: IncidentKind = "incident"
     cause: Cause
     started_at: datetime
     ended_at: datetime | None = None
     """None while it is open."""
     is_start_known: bool = True
-    """False if it began at some time before `started_at`."""
+    """Whether `started_at` is its real start; otherwise it began at some time before."""
     is_reconstructed: bool = field(name="is_remembered", default=False)
-    """Its start was not observed, but read from the servers afterwards."""
+    """Whether its start was not observed, but read from the servers afterwards."""
     consequences: tuple[Consequence, ...] = ()
     interruptions: tuple[Interruption, ...] = ()
     concurrent_outages: tuple[tuple[ServiceName, str], ...] = ()
@@ -167,7 +167,7 @@ class Incident(Immutable, kw_only=True):
     actions: tuple[OperatorAction, ...] = ()
     unobserved_periods: tuple[UnobservedPeriod, ...] = field(default=(), name="unobserved")
     problems: tuple[Problem, ...] = ()
-    """Cause and consequences are derived from these and from `elections`."""
+    """All that was wrong. Cause and consequences are derived from these and from `elections`."""
     elections: tuple[PrimaryElection, ...] = field(name="takeovers", default=())
     entries: tuple[TimelineEntry, ...] = ()
     """Its single events, the oldest first."""
@@ -199,26 +199,29 @@ class Incident(Immutable, kw_only=True):
         return (at - self.started_at).total_seconds()
 
     def describe_evidence(self) -> str:
-        """The findings on the cause are in the present tense, so they are quoted with their time."""
+        """Return the evidence on the cause. Findings are in the present tense, so they are quoted with their time."""
         evidence = self.cause.evidence
         starts = (problem.started_at for problem in self.problems if problem.evidence and problem.evidence in evidence)
         time = format_time(min(starts, default=self.started_at), now=self.started_at, zone=False)
         return f'reported at {time}: "{evidence}"' if evidence and not self.is_reconstructed else evidence
 
     def describe_concurrent_outage(self, service: str) -> str:
-        """`failed meanwhile, see incident 20261123-031004-db1`; empty if the service did not."""
+        """Return which other incident has interrupted this service meanwhile; empty if none has.
+
+        Example: `failed meanwhile, see incident 20261123-031004-db1`.
+        """
         others = [other for name, other in self.concurrent_outages if name == service]
         return f"failed meanwhile, see incident {others[0]}" if others else ""
 
     @property
     def title(self) -> str:
-        """`db1 failed, db2 took over`."""
+        """The cause and the major consequences, such as `db1 failed, db2 took over`."""
         major = dict.fromkeys(consequence.text for consequence in self.consequences if consequence.is_major)
         return ", ".join((self.cause.text, *major))
 
     @property
     def impact(self) -> tuple[str, ...]:
-        """For writes and for requests, if they failed: `writes stopped for 11.2 s (measured)`."""
+        """A text for writes and one for requests, if they failed: `writes stopped for 11.2 s (measured)`."""
         groups = ([part for part in self.interruptions if part.service == name] for name in ("writes", "requests"))
         return tuple(describe_interruptions(*group) for group in groups if group)
 
@@ -229,7 +232,7 @@ class Incident(Immutable, kw_only=True):
 
 
 def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
-    """The total of one or more interruptions of the same service; unless it is brief, with its evidence."""
+    """Return the total of one or more interruptions of one service in words; with its evidence, unless it is brief."""
     service = parts[0].service
     complete_s = sum(part.complete_s or (0.0 if part.is_partial else part.duration_s or 0.0) for part in parts)
     is_partial = any(part.is_partial or part.complete_s for part in parts)
@@ -265,7 +268,7 @@ def describe_interruptions(*parts: Interruption, is_brief: bool = False) -> str:
 
 
 def _describe_counts(traffic: Traffic, *, is_partial: bool) -> str:
-    """`; 40 of 240 failed`, `; 114 waited up to 11 s, no errors`."""
+    """Return the counts as the end of a text: `; 40 of 240 failed`, or `; 114 waited up to 11 s, 3 gave up`."""
     total = f" of {traffic.answered}" if is_partial else ""
     waited = f"{traffic.delayed}{total} waited up to {format_measured_duration(traffic.longest_wait_s)}"
     if traffic.failed:

@@ -15,9 +15,9 @@ from console.cluster.snapshot.replica_set import MAX_HANDOVER_S
 REPORT_DELAY = timedelta(seconds=2)
 """Time to read the other sources, which may show the cause, or that the stop was planned."""
 MIN_UNRESPONSIVE_TIME = timedelta(seconds=10)
-"""Missing answers without any other sign are an incident after this time."""
+"""The time after which missing answers without any other sign are an incident."""
 MAX_HANDOVER_DURATION = timedelta(seconds=MAX_HANDOVER_S)
-"""An election without a failed member is an incident after this time."""
+"""The time after which an election without a failed member is an incident."""
 ELECTION_PROBLEM_CODES = ("no-primary", "writes-interrupted")
 STEP_DOWN_CAUSE = Cause(code="handover", text="the Primary stepped down")
 
@@ -90,5 +90,5 @@ def find_end_time(incident: Incident, snapshot: Snapshot) -> datetime | None:
 
 
 def to_step_down_event(incident: Incident) -> Incident:
-    """A short election in which no member failed."""
+    """Return the incident as a mere event: a short election in which no member failed."""
     return replace(incident, kind="event", cause=STEP_DOWN_CAUSE)

@@ -18,7 +18,7 @@ MAX_BRIEF_PROBLEM_DURATION_S = 5.0
 
 
 def make_incident_id(at: datetime, subject: str) -> str:
-    """`20261123-031004-db1`."""
+    """Return an ID from the time in UTC and the subject, such as `20261123-031004-db1`."""
     return f"{at.astimezone(UTC):%Y%m%d-%H%M%S}-{re.sub(r'[^A-Za-z0-9_.]+', '-', subject)[:60]}"
 
 
@@ -55,7 +55,10 @@ def describe_election(takeover: PrimaryElection) -> str:
 
 
 def _is_worth_listing(problem: Problem) -> bool:
-    """A member that starts lacks heartbeats for a moment; interruptions are shown as the impact."""
+    """Whether a problem is listed as a consequence.
+
+    A member that starts lacks heartbeats for a moment; interruptions are shown as the impact.
+    """
     is_brief = (
         problem.ended_at is not None
         and (problem.ended_at - problem.started_at).total_seconds() < MAX_BRIEF_PROBLEM_DURATION_S
@@ -64,7 +67,10 @@ def _is_worth_listing(problem: Problem) -> bool:
 
 
 def _is_outlived(problem: Problem, incident: Incident) -> bool:
-    """Members that close their connections for a second do not explain requests that wait for a minute."""
+    """Whether a problem was brief, and another one ended long after it.
+
+    Members that close their connections for a second do not explain requests that wait for a minute.
+    """
     if problem.ended_at is None or problem.ended_at - problem.started_at > MAX_INTERRUPTED_CONNECTION_TIME:
         return False
     ends = (other.ended_at for other in incident.problems if other.code not in INTERRUPTION_PROBLEM_CODES)
@@ -86,7 +92,7 @@ def _select_causes(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def _is_neighbour(problem: Problem, cause: Problem) -> bool:
-    """A server with a fault of its own, in the same tier or failure domain."""
+    """Whether the problem is that of a running server in the same tier or failure domain as the cause."""
     is_near = problem.tier == cause.tier or (bool(problem.domain) and problem.domain == cause.domain)
     return problem.cause_layer is CauseLayer.APPLICATION and is_near
 
@@ -109,7 +115,7 @@ def _group_by_wording(problems: Iterable[Problem]) -> Iterator[tuple[str, list[P
 
 
 def join_node_names(subjects: Iterable[str]) -> str:
-    """`db1 and db2`, or `app1, app2, app3 and 40 more`."""
+    """Return the names as a text, such as `db1 and db2`, or `app1, app2, app3 and 40 more`."""
     names = sorted(set(subjects))
     if len(names) <= MAX_LISTED_NAMES:
         return join_names(names)

@@ -14,7 +14,7 @@ NOT_OBSERVED_CODE = "not-observed"
 
 
 class ObservationTracker:
-    """Until when the cluster was observed."""
+    """Remembers until when the cluster was observed, and finds the gaps."""
 
     def __init__(self, observed_until: datetime | None) -> None:
         self.until = observed_until

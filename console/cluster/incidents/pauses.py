@@ -11,7 +11,7 @@ ROLE_BY_PAUSED_SERVICE = {"requests": "balancer", "writes": "member"}
 
 
 def list_measured_pauses(snapshot: Snapshot, incidents: Iterable[Incident]) -> list[Pause]:
-    """Those after the failure of a single machine, the newest first."""
+    """Return the pauses that have followed the failure of a single machine, the newest first."""
     failures = sorted((each for each in incidents if each.is_failure), key=lambda each: each.started_at, reverse=True)
     return [pause for incident in failures for pause in _list_pauses(snapshot, incident)]
 
@@ -27,7 +27,7 @@ def _list_pauses(snapshot: Snapshot, incident: Incident) -> Iterator[Pause]:
 
 
 def _was_ended_by_takeover(interruption: Interruption, incident: Incident) -> bool:
-    """It ended before any operator acted, and before the machine had returned."""
+    """Whether an interruption ended before any operator acted, and before the machine had returned."""
     repairs = [*(action.at for action in incident.actions), *filter(None, [incident.ended_at])]
     end = interruption.ended_at
     return end is not None and all(end < at for at in repairs)

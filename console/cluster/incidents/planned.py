@@ -15,11 +15,11 @@ class PlannedStopTracker:
 
     def __init__(self) -> None:
         self._stops: dict[str, tuple[datetime, Activity]] = {}
-        """By node: when its change was last seen running."""
+        """The change that has stopped each node, and when it was last seen running."""
         self._down: set[str] = set()
         self._outdated: set[tuple[str, datetime]] = set()
         self._up_since: dict[tuple[str, datetime], datetime] = {}
-        """For each note of a stop whose node runs nevertheless."""
+        """Since when a node has run despite the hold of its stop, by node and time of that stop."""
 
     def update(self, snapshot: Snapshot, own: Activity | None, problems: Iterable[Problem]) -> set[str]:
         """The nodes whose problems are planned; `own` is the change that this console runs."""
@@ -36,7 +36,10 @@ class PlannedStopTracker:
         return {*self._stops, *self._list_held(snapshot)}
 
     def _list_held(self, snapshot: Snapshot) -> set[str]:
-        """The note of a stop explains nothing once its node has run for a while. Its start by a reboot is planned."""
+        """Return the nodes whose holds explain that they are down.
+
+        The hold of a stop explains nothing once its node has run for a while. Its start by a reboot is planned.
+        """
         stops = {(hold.target, hold.stop.since) for hold in snapshot.holds if hold.stop}
         self._outdated &= stops
         up_since = {}
@@ -50,7 +53,10 @@ class PlannedStopTracker:
 
 
 def is_planned(problem: Problem, planned_nodes: set[str]) -> bool:
-    """The stop of a member is planned, but not that the servers stall without it."""
+    """Whether a problem is that of a node whose stop is planned.
+
+    The stop of a member is planned, but not that the servers stall without it.
+    """
     return problem.subject.partition("/")[0] in planned_nodes and problem.code != SILENT_MEMBER_CODE
 
 

@@ -37,7 +37,7 @@ STORED_LAYERS = {
     SILENT_MEMBER_CODE: Layer.POOL,
     "planned-downtime": Layer.POOL,
 }
-"""These are stored with what fails, and not with where the fault is."""
+"""The findings that are stored with the layer of what fails, and not with that of the fault."""
 PROBLEMS_WITHOUT_FINDING = {
     "server-exited": ((CauseLayer.NODE, "app"), "{} failed"),
     "service-restarted": (PLACE_BY_LAYER[Layer.HOST], "{} exited and restarted automatically"),
@@ -49,13 +49,13 @@ PROBLEMS_WITHOUT_FINDING = {
 INCIDENT_TEXTS = {code: declared.incident for code, declared in FINDING_TYPES.items() if declared.incident}
 WAITING_WORDINGS = {"server-failing": "{} answered late", "requests-failing": "late answers in {}"}
 UNCERTAIN_PROBLEM_CODES = {code for code, text in INCIDENT_TEXTS.items() if text.precision is Precision.SILENCE}
-"""A late answer is enough for these."""
+"""The problems for which a late answer is enough."""
 INTERRUPTION_PROBLEM_CODES = ("writes-interrupted", "requests-interrupted", "requests-stopped")
-"""Each stands for an interruption, so that it finds its incident like any other problem."""
+"""The problems that stand for an interruption, so that it finds its incident like any other problem."""
 
 
 def rank_problem(problem: Problem) -> tuple[int, bool, int, int, str]:
-    """The best explanation has the lowest rank: the deepest one, and then the most precise."""
+    """Return a sort key that puts the best explanation first: the deepest one, and then the most precise."""
     code = problem.code
     precision = INCIDENT_TEXTS[code].precision if code in INCIDENT_TEXTS else Precision.STATE
     layer = FINDING_TYPES[code].layer if code in FINDING_TYPES else None
@@ -112,7 +112,7 @@ def is_stalled_server(name: str, snapshot: Snapshot) -> bool:
 
 
 def _is_recovering(finding: Finding, snapshot: Snapshot) -> bool:
-    """Its errors are past, and only still in the window of the counters."""
+    """Whether the errors of a finding are past, and only still in the window of the counters."""
     if finding.code not in WAITING_WORDINGS:
         return False
     server = snapshot.find_app_server(finding.subject)

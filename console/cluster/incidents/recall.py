@@ -12,14 +12,14 @@ from console.cluster.incidents.remembered import reconstruct_incidents
 from console.cluster.snapshot import Snapshot
 
 RECONSTRUCTION_WINDOW = timedelta(minutes=1)
-"""After the start or an unobserved period, all services have been read within this time."""
+"""The time after the start, or after an unobserved period, within which all services have been read."""
 RECONSTRUCTION_INTERVAL = timedelta(seconds=5)
 ELECTION_HISTORY_TIMEOUT = timedelta(seconds=10)
-"""Elections explain other failures, so these wait for them."""
+"""How long the reconstruction waits for the past elections, which explain other failures."""
 
 
 class IncidentReconstructor:
-    """Knows which times were not observed."""
+    """Adds incidents for the times that were not observed, from what the servers remember."""
 
     def __init__(self, observed_until: datetime | None) -> None:
         self._unobserved_from = observed_until
@@ -33,7 +33,10 @@ class IncidentReconstructor:
     def list_new_or_completed_incidents(
         self, snapshot: Snapshot, since: datetime, *known: Mapping[str, Incident]
     ) -> list[Incident]:
-        """New and completed incidents; the cluster has been observed without a gap `since` then."""
+        """Return the incidents that are new, or that the servers' memory has completed.
+
+        The cluster has been observed without a gap from `since` on.
+        """
         now = snapshot.at
         history = snapshot.replica_set.history
         if history is None and snapshot.replica_set.members and now - since < ELECTION_HISTORY_TIMEOUT:
@@ -93,7 +96,7 @@ def _overlaps(
 
 
 def _complete(incident: Incident, remembered: Incident) -> Incident:
-    """What was observed stays; the servers add only what was not."""
+    """Return the incident with what the servers remember of it. What was observed stays; they add only what was not."""
     if not incident.is_start_known:
         start = min(incident.started_at, remembered.started_at)
         incident = replace(incident, started_at=start, is_start_known=remembered.is_start_known, is_reconstructed=True)
@@ -110,7 +113,7 @@ def _complete(incident: Incident, remembered: Incident) -> Incident:
 
 
 def _date_end(problem: Problem, incident: Incident, remembered: Incident) -> Problem:
-    """The end of a problem that was found to be over after an unobserved period."""
+    """Return the problem with the end that the servers remember, if it ended during an unobserved period."""
     end = remembered.ended_at
     is_explained = problem.subject in remembered.cause.subjects or problem.subject not in incident.cause.subjects
     for gap in incident.unobserved_periods if is_explained else ():

@@ -16,7 +16,10 @@ from console.cluster.snapshot import Snapshot
 
 
 def reopen_recurring_incidents(reported: Collection[Incident], snapshot: Snapshot) -> Iterator[Incident]:
-    """The first outage of a recurring fault was closed like any other, because nobody knew that it would return."""
+    """Yield the closed incidents whose fault has returned, opened again.
+
+    The first outage of a recurring fault was closed like any other, because nobody knew that it would return.
+    """
     for finding in snapshot.findings:
         if finding.return_count and not finding.is_paused:
             own = (incident for incident in reported if is_incident_of(finding, incident))
@@ -28,7 +31,10 @@ def reopen_recurring_incidents(reported: Collection[Incident], snapshot: Snapsho
 def rename_after_shared_faults(
     incidents: Collection[Incident], problems: Sequence[Problem], snapshot: Snapshot
 ) -> Iterator[Incident]:
-    """The server that showed a shared fault first was not its cause: the shared problem replaces its symptoms."""
+    """Yield the incidents whose symptoms are replaced by the fault that all servers share.
+
+    The server that showed that fault first was not its cause.
+    """
     for finding in list_shared_faults(snapshot):
         shared = next((problem for problem in problems if (problem.code, problem.subject) == finding.key), None)
         if shared is None or any(_is_named_after(shared, incident) for incident in incidents):

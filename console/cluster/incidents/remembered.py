@@ -24,13 +24,16 @@ from console.cluster.snapshot.past import MemberHistory, PastElection, ReplicaSe
 MAX_INCIDENT_AGE_S = 7 * 86400
 MAX_FAILURE_GROUPS = 50
 CLUSTER_STARTUP_WINDOW = timedelta(minutes=1)
-"""What starts within this time after the oldest process is the start of the cluster."""
+"""The time after the start of the oldest process in which further starts belong to the start of the cluster."""
 MAX_TIME_WITHOUT_WRITES = timedelta(seconds=25)
-"""A longer time without any write is an outage also in a set without clients."""
+"""The time without any write that is an outage even in a set without clients."""
 
 
 def reconstruct_incidents(snapshot: Snapshot) -> list[Incident]:
-    """The more informative ones first: several may describe the same failure."""
+    """Return the incidents that the servers remember.
+
+    The more informative ones come first, because several may describe the same failure.
+    """
     history = snapshot.replica_set.history or ReplicaSetHistory()
     pairs = zip_longest(history.elections, history.elections[1:])
     incidents = [_recall_election(election, later, history.members, snapshot) for election, later in pairs]
@@ -126,7 +129,10 @@ def _recall_loss(member: MemberHistory, at: datetime, snapshot: Snapshot) -> Pro
 
 
 def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
-    """Its latest failure, if the last change of its state was the end of that; `ready` is such a change too."""
+    """Yield the latest failure of a server, as a load balancer remembers it.
+
+    That assumes that the last change of its state was the end of the failure; `ready` is such a change too.
+    """
     entries = (e for e in server.entries if e.failures and e.known and e.admin is Admin.READY)
     entry = min(entries, key=lambda entry: entry.failures, default=None)
     balancer = snapshot.find_balancer(entry.balancer) if entry else None
@@ -144,16 +150,17 @@ def _recall_server(server: AppServer, snapshot: Snapshot) -> Iterator[Problem]:
 
 
 def _follows_from(servers: Sequence[Problem], election: Incident) -> bool:
-    """Several servers failed while there was no Primary, and returned soon after."""
+    """Whether several servers failed while there was no Primary, and returned soon after."""
     latest = election.elections[0].at + MAX_CONSEQUENCE_DELAY
     within = (p.ended_at and election.started_at <= p.started_at and p.ended_at <= latest for p in servers)
     return election.is_failure and len(servers) > 1 and all(within)
 
 
 def _recall_restarts(snapshot: Snapshot) -> Iterator[Incident]:
-    """The service manager dates only the last of several exits, and a start does not show that the service works.
+    """Yield an incident for the latest automatic restart of each service.
 
-    A load balancer that had the server out of service at that time knows the end, and after one failure also the start.
+    The service manager dates only the last of several exits, and a start does not show that the service works. A load
+    balancer that had the server out of service at that time knows the end, and after one failure also the start.
     """
     for node in snapshot.nodes:
         if not (restart := node.automatic_restart):
@@ -174,7 +181,10 @@ def _recall_restarts(snapshot: Snapshot) -> Iterator[Incident]:
 
 
 def _recall_starts(history: ReplicaSetHistory, snapshot: Snapshot) -> Iterator[Incident]:
-    """An uptime does not show why a process was started, so these are only events."""
+    """Yield the starts of members and load balancers.
+
+    An uptime does not show why a process was started, so these are only events.
+    """
     starts = [(m.started_at, snapshot.get_member_name(m.address), "started") for m in history.members if m.started_at]
     for balancer in snapshot.balancers:
         if started_at := balancer.find_start_time(snapshot.at):

@@ -17,11 +17,14 @@ from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.machines import find_shared_machine
 
 COUNTING_CODES = ("no-serving-server", "only-backup-serving")
-"""These only count the servers that are lost. The history names the servers, as it names the members of a majority."""
+"""The findings that only count the lost servers.
+
+The history names the servers, as it names the members of a majority.
+"""
 
 
 def find_first_cause(problem: Problem, snapshot: Snapshot) -> Finding | None:
-    """Its own finding if that is a cause; None if it has no finding now."""
+    """Return the first cause of a problem: its own finding if that is a cause; None if it has no finding now."""
     code = "server-down" if problem.code == "server-exited" else problem.code
     findings = _index_findings(snapshot)
     own = findings.get((code, problem.subject))
@@ -34,7 +37,10 @@ def _index_findings(snapshot: Snapshot) -> Mapping[FindingKey, Finding]:
 
 
 def _is_role_of_lost_machine(problem: Problem, incident: Incident, snapshot: Snapshot) -> bool:
-    """The incident keeps the name of the machine when that has booted, and its member is still starting."""
+    """Whether the problem is that of a node on a machine that the incident has lost.
+
+    The incident keeps the name of the machine when that has booted, and its member is still starting.
+    """
     machine = find_shared_machine(snapshot.nodes, problem.subject)
     lost = (other.subject for other in incident.problems if other.code == SILENT_MACHINE_CODE and other is not problem)
     return machine is not None and machine.main_node.name in lost
@@ -45,7 +51,7 @@ class ConsequenceTracker:
 
     def __init__(self) -> None:
         self._lead_s: dict[str, dict[str, float]] = {}
-        """By open incident and server: its seconds as a consequence, minus those as a cause."""
+        """The seconds as a consequence, minus those as a cause, by open incident and server."""
         self._updated_at: datetime | None = None
 
     def mark_consequences(self, incidents: Collection[Incident], snapshot: Snapshot) -> Iterator[Incident]:

@@ -22,32 +22,32 @@ from console.cluster.snapshot import Health, Snapshot, SuccessState, Traffic
 from console.cluster.snapshot.past import FailurePeriod
 
 DETECTION_DELAY = timedelta(seconds=10)
-"""The answer of a snapshot changes up to this long after the first evidence."""
+"""How long after the first evidence the answer of a snapshot can change."""
 MAX_UNOBSERVED_TIME_S = 30.0
-"""Failures before and after a longer unobserved period are separate interruptions."""
+"""The longest unobserved period across which failures are still one interruption."""
 MAX_TIME_BETWEEN_READINGS = timedelta(seconds=4)
-"""An end that lies between two readings further apart is an estimate."""
+"""The longest time between two readings for which an end between them counts as measured."""
 BUSY_SET_MAX_LAST_WRITE_AGE = timedelta(seconds=1.5)
-"""If the newest write is no older, clients write often enough to serve as a probe."""
+"""The age of the newest write up to which clients write often enough to serve as a probe."""
 MEMBER_FAILURE_CODES = ("member-down", "member-silent")
 
 
 class OutageTimer:
-    """The latest interruption of one service."""
+    """Times the latest interruption of one service."""
 
     service: ServiceName
 
     def __init__(self) -> None:
         self.latest: Interruption | None = None
         self.count = 0
-        """Rises with each new interruption."""
+        """The number of interruptions so far."""
         self._working_at: datetime | None = None
         """The latest snapshot without a failure; None if there was none since the last unobserved period."""
         self._failing_at = datetime.fromtimestamp(0, UTC)
         self._noticed_at = self._failing_at
         self._complete_s = 0.0
         self._partial_s = 0.0
-        """For how long all have failed, and for how long only some."""
+        """How long only some have failed. `_complete_s` is how long all have."""
         self._is_start_measured = False
         self._has_only_waited = False
 
@@ -127,7 +127,7 @@ def _is_short(gap: UnobservedPeriod, snapshot: Snapshot) -> bool:
 
 
 def _is_hidden_by_starvation(snapshot: Snapshot) -> bool:
-    """Requests time out or are slow, but that is no failure because this console may be the reason."""
+    """Whether requests time out or are slow, but that is no failure because this console may be the reason."""
     answer = snapshot.availability.requests
     backends = (backend for balancer in snapshot.balancers for backend in balancer.facts.backends)
     is_slow = any(backend.slowdown and backend.slowdown.is_harmful for backend in backends)
@@ -136,7 +136,7 @@ def _is_hidden_by_starvation(snapshot: Snapshot) -> bool:
 
 
 def _may_still_fail(snapshot: Snapshot) -> bool:
-    """Nothing shows what clients get: this console is too busy, or only some nodes have returned.
+    """Whether nothing shows what clients get: this console is too busy, or only some nodes have returned.
 
     That does not apply to a failed server that is skipped, because its clients go to one that has returned.
     """
@@ -153,7 +153,7 @@ def _may_still_fail(snapshot: Snapshot) -> bool:
 
 
 def _list_slow_periods(snapshot: Snapshot) -> Iterator[tuple[datetime, datetime]]:
-    """For each backend with a harmful slowdown, its first request that waited, and its latest slow answer."""
+    """Yield the period of each harmful slowdown: from its first request that waited to its latest slow answer."""
     for balancer in snapshot.balancers:
         read_at = snapshot.at - timedelta(seconds=balancer.age_s or 0.0)
         for backend in balancer.facts.backends:
@@ -168,20 +168,23 @@ class RequestOutageTimer(OutageTimer):
     service = "requests"
 
     def __init__(self, *results: SuccessState) -> None:
-        """These results count as a failure."""
+        """Make a timer for which these results count as a failure."""
         super().__init__()
         self._results = results
         self._previous_end: datetime | None = None
         self._totals_before: Traffic | None = None
-        """None if this console has not seen the start."""
+        """What clients had got before the interruption; None if this console has not seen its start."""
         self._longest_wait_s = 0.0
         self._probe_failed_at = self._failing_at
-        """The readings lack the timeouts of a busy console, also those that a silent node has confirmed."""
+        """When a probe last failed.
+
+        The readings lack the timeouts of a busy console, also those that a silent node has confirmed.
+        """
         self._slow_since: datetime | None = None
         self._slow_until: datetime | None = None
         """When clients waited for slow answers during this interruption."""
         self._is_only_slow = False
-        """At its latest failure, requests only waited, and a slowdown showed that."""
+        """Whether requests only waited at the latest failure, and a slowdown showed that."""
 
     def update(self, snapshot: Snapshot) -> None:
         if self._is_failing(snapshot) and any(probe.result is SuccessState.NO for probe in snapshot.probes):
@@ -237,7 +240,10 @@ class RequestOutageTimer(OutageTimer):
             self._slow_until = max(until, self._slow_until or until)
 
     def _time_start_of_slowdown(self, interruption: Interruption) -> Interruption:
-        """It is noticed many seconds after the first request that waited. No time belongs to two interruptions."""
+        """Move the start back to the first request that waited.
+
+        A slowdown is noticed many seconds after that. No time belongs to two interruptions.
+        """
         if self._slow_since is None or interruption.is_duration_lower_bound:
             return interruption
         earliest = self._noticed_at - timedelta(seconds=MAX_PERIOD_S)
@@ -250,7 +256,7 @@ class RequestOutageTimer(OutageTimer):
         return replace(interruption, started_at=start)
 
     def _time_end_of_slowdown(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        """The last slow answer, if nothing else dates the end, or if it came clearly later.
+        """End the interruption with the last slow answer, if nothing else dates its end, or if that came clearly later.
 
         A few slow answers follow most failures, and do not replace their exact end.
         """
@@ -264,7 +270,9 @@ class RequestOutageTimer(OutageTimer):
         return interruption
 
     def _time_failures(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        """Each end lies in the middle between two readings, which halves the largest error.
+        """Date the start and the end of an interruption from the periods of failed requests.
+
+        Each end lies in the middle between two readings, which halves the largest error.
 
         A probe that succeeds at 03:10:00 and fails at 03:10:02 gives a start at 03:10:01. A lower bound ends with
         the last failure, although the answer stays "no" until the errors have left the window of the counters. It
@@ -296,7 +304,10 @@ class RequestOutageTimer(OutageTimer):
         return replace(interruption, ended_at=_round(after + (before - after) / 2), is_duration_measured=is_measured)
 
     def _list_ends(self, interruption: Interruption, snapshot: Snapshot) -> list[tuple[datetime, datetime]]:
-        """Also of failures that began before this interruption: they do not date its start, but they prolong it."""
+        """Return the bounds of the ends of the failures that belong to an interruption.
+
+        That includes failures that began before it: they do not date its start, but they prolong it.
+        """
         ends = []
         for period in snapshot.availability.request_failures:
             if end := period.end_bounds:
@@ -306,7 +317,10 @@ class RequestOutageTimer(OutageTimer):
         return ends
 
     def _is_related(self, period: FailurePeriod) -> bool:
-        """A few errors may be counted long before they are too many: scattered ones up to a minute before."""
+        """Whether a period of failures belongs to the latest interruption.
+
+        A few errors may be counted long before they are too many: scattered ones up to a minute before.
+        """
         delay = (
             timedelta(seconds=MAX_PERIOD_S)
             if period.has_observed_request_failures and SuccessState.PARTLY in self._results
@@ -324,7 +338,7 @@ class RequestOutageTimer(OutageTimer):
 
 
 def _narrow_start(bounds: Sequence[tuple[datetime, datetime]]) -> tuple[datetime, datetime]:
-    """The first failure of any source, and the last success before it."""
+    """Return the last success before the first failure of any source, and that failure."""
     before = min(before for _, before in bounds)
     return max(after for after, _ in bounds if after <= before), before
 
@@ -336,7 +350,7 @@ def _narrow_end(bounds: Sequence[tuple[datetime, datetime]]) -> tuple[datetime, 
 
 
 def _round(at: datetime) -> datetime:
-    """Times from the monotonic clock differ by microseconds between snapshots."""
+    """Round a time down to 10 ms, because times from the monotonic clock differ by microseconds between snapshots."""
     return at - timedelta(microseconds=at.microsecond % 10_000)
 
 
@@ -351,7 +365,7 @@ class WriteOutageTimer(OutageTimer):
         """Name and term of the last Primary that was seen."""
         self._succeeded_at: datetime | None = None
         self._has_writer = False
-        """The probe or clients wrote steadily at that time."""
+        """Whether the probe or clients wrote steadily at the time of the last success."""
         self._is_recovery_proved = True
 
     def skip_unobserved_period(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
@@ -393,12 +407,18 @@ class WriteOutageTimer(OutageTimer):
         return super()._start(now)
 
     def _is_relapse(self, now: datetime) -> bool:
-        """A new Primary that is lost again before it has acknowledged a write continues the same interruption."""
+        """Whether a failure continues the latest interruption.
+
+        A new Primary that is lost again before it has acknowledged a write continues the same interruption.
+        """
         is_unproved = not self._is_recovery_proved and now - self._failing_at <= DETECTION_DELAY
         return is_unproved or super()._is_relapse(now)
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
-        """Members report a lost Primary for some more seconds, in which the answer is still open."""
+        """Whether writes fail, or the last Primary is lost.
+
+        Members report a lost Primary for some more seconds, in which the answer is still open.
+        """
         if snapshot.availability.writes.is_failing or snapshot.replica_set.primary or self._primary is None:
             return snapshot.availability.writes.is_failing
         return any(f.code in MEMBER_FAILURE_CODES and f.subject == self._primary[0] for f in snapshot.findings)
@@ -407,7 +427,9 @@ class WriteOutageTimer(OutageTimer):
         return snapshot.replica_set.primary is not None
 
     def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        """The end is the new Primary's own time of its first write; without that, the first reading of a success.
+        """Date the interruption.
+
+        Its end is the new Primary's own time of its first write; without that, the first reading of a success.
 
         Snapshots come later: db2 accepts writes from 03:10:11.2 on, and is read at 03:10:12. Its time is used only if
         it fits this interruption, because after a lock for a backup it is still that of an election long ago.
@@ -439,7 +461,10 @@ class WriteOutageTimer(OutageTimer):
         return replace(interruption, ended_at=end, is_duration_measured=self._is_start_measured and is_probed)
 
     def _time_start(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        """The last known success: a Primary that hangs at 03:10:00 is noticed only by a timeout at 03:10:02."""
+        """Move the start back to the last known success.
+
+        A Primary that hangs at 03:10:00 is noticed only by a timeout at 03:10:02.
+        """
         former = snapshot.find_member(self._primary[0]) if self._primary else None
         has_restarted = former and former.restart_age_s is not None and former.restart_age_s < MAX_UNOBSERVED_TIME_S
         if former and former.health is Health.UP and not former.writable and not has_restarted:

@@ -28,7 +28,7 @@ from console.cluster.snapshot.evidence import Evidence
 
 MAX_INCIDENTS = 500
 MAX_ITEMS_PER_INCIDENT = 200
-"""Of each kind in one incident, such as events: a node may fail again and again for days."""
+"""The most items of each kind in one incident, such as events. A node may fail again and again for days."""
 MIN_REPORTED_UNOBSERVED_TIME_S = 2.0
 
 
@@ -41,7 +41,7 @@ class IncidentTracker:
         """Events that belong to no incident."""
         self._reported = {incident.id: incident for incident in sorted(stored, key=lambda i: i.started_at)}
         self._open = {i.id: i for i in self._reported.values() if i.is_open and i.problems}
-        """Also those that are not certain enough to be reported yet."""
+        """The open incidents, also those that are not certain enough to be reported yet."""
         known_until = (i.started_at + timedelta(seconds=i.duration_s) for i in self._open.values())
         self._observation = ObservationTracker(observed_until or max(known_until, default=None))
         self._recall = IncidentReconstructor(observed_until)
@@ -56,9 +56,9 @@ class IncidentTracker:
             "requests-stopped": RequestOutageTimer(SuccessState.NO),
         }
         self._slots: dict[str, tuple[str, int]] = {}
-        """For each timer, the incident and the position of its latest interruption."""
+        """The incident and the position of each timer's latest interruption."""
         self._evidence: dict[str, EvidenceKeeper] = {}
-        """By open incident, with the newest counts, which the incident gets when it is closed."""
+        """The evidence of each open incident, with the newest counts, which the incident gets when it is closed."""
         for incident in self._open.values():
             self._resume_timers(incident)
 
@@ -142,7 +142,10 @@ class IncidentTracker:
         ]
 
     def _forget_planned(self, planned: set[str]) -> None:
-        """The lease of another console may be read a moment after the stop that it explains."""
+        """Remove the problems that have turned out to be planned from the unreported incidents.
+
+        The lease of another console may be read a moment after the stop that it explains.
+        """
         for incident in [i for i in self._open.values() if planned and i.id not in self._reported]:
             if problems := tuple(problem for problem in incident.problems if not is_planned(problem, planned)):
                 self._change(incident.id, problems=problems)
@@ -158,7 +161,10 @@ class IncidentTracker:
             self._open[incident.id] = incident
 
     def _forget_first_signs(self, returned: Sequence[Finding]) -> None:
-        """A probe may fail a moment before the fault is known to be back. Its problem then joins that incident."""
+        """Drop the unreported incidents that are only the first signs of a fault that has returned.
+
+        A probe may fail a moment before the fault is known to be back. Its problem then joins that incident.
+        """
         reported = [incident for incident in self._open.values() if incident.id in self._reported]
         subjects = {f.subject for f in returned if any(lifecycle.is_incident_of(f, incident) for incident in reported)}
         for incident in [i for i in self._open.values() if subjects and i.id not in self._reported]:
@@ -198,7 +204,7 @@ class IncidentTracker:
             self._add_problems(group, snapshot)
 
     def _add_problems(self, group: Sequence[Problem], snapshot: Snapshot) -> None:
-        """The same new problem of one or many nodes."""
+        """Add the same new problem of one or many nodes to the incident that it belongs to, or to a new one."""
         problem = group[0]
         if any(is_remainder_of(problem, incident, snapshot.at) for incident in self._open.values()):
             return
@@ -227,7 +233,10 @@ class IncidentTracker:
                 self._change(owner, interruptions=(*parts[:index], timer.latest, *parts[index + 1 :]))
 
     def _note_concurrent_outages(self) -> None:
-        """An interruption belongs to one incident, but no other one may claim that clients were served."""
+        """Note each running interruption in the other open incidents.
+
+        It belongs to one incident, but no other one may claim that clients were served.
+        """
         for code, (owner, _) in self._slots.items():
             timer = self._timers[code]
             if not timer.is_running or owner not in self._reported:

@@ -61,7 +61,10 @@ def _keep_configuration_and_lock(before: MemberView, view: MemberView) -> Member
 
 
 def _keep_keys(before: Installation, view: Installation) -> Installation:
-    """A key that cannot be read keeps its last value, so that a wrong one still keeps its server out of service."""
+    """Return the installation with the last value of each key that cannot be read now.
+
+    A wrong key then still keeps its server out of service.
+    """
     items = {item.title: item for item in view.items}
     for key in (item for item in before.items if item.kind is ComparedItemKind.KEY_FILE and item.value):
         if error := items[key.title].read_error if key.title in items else view.reason:
@@ -70,7 +73,7 @@ def _keep_keys(before: Installation, view: Installation) -> Installation:
 
 
 def _keep_mismatches(before: StopFacts, view: Inspection) -> Inspection:
-    """A proved mismatch stays until the host answers again."""
+    """Return the inspection with the proved mismatches of the previous one, until the host answers again."""
     untested = Verification(None, view.problem, is_unanswered=True)
     now = view.stop or StopFacts(
         process=untested,
@@ -93,7 +96,10 @@ def _keep_wrong_certificate(before: Inspection, view: Inspection) -> Inspection:
 
 
 def _keep_wrong_machine(before: Inspection, view: Inspection) -> Inspection:
-    """A bad file is not kept for a start: it may have been corrected, and a wrong refusal would block a repair."""
+    """Return the inspection with an earlier mismatch, if its test got no answer now.
+
+    A bad file is not kept for a start: it may have been corrected, and a wrong refusal would block a repair.
+    """
     if view.request.topic is InspectionTopic.CONFIGURATION:
         return view
     mismatch = _find_lasting_mismatch(before.verification, view.verification)

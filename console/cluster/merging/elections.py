@@ -11,11 +11,11 @@ from console.cluster.views import MemberView
 
 ELECTION_WINDOW_S = 60.0
 MAX_REPORT_AGE_S = 8.0
-"""A Primary that has not reported for longer may have been lost: the others replace it after 10 s."""
+"""The silence after which a Primary may have been lost. The others replace it after 10 s."""
 
 
 class ElectionCounter:
-    """The terms that were seen to begin."""
+    """Counts the terms that were seen to begin."""
 
     def __init__(self) -> None:
         self._term: int | None = None

@@ -36,7 +36,10 @@ def add_failover_state(
     now_s: float,
     recovered_s: float,
 ) -> tuple[Balancer, ...]:
-    """`recovered_s` is when a probe of the site last stopped failing."""
+    """Return the load balancers with the state of their virtual addresses.
+
+    `recovered_s` is when a probe of the site last stopped failing.
+    """
     programs = {config.name: config.failover for config in layout.balancers if config.failover}
 
     def merge(name: str) -> FailoverStatus:
@@ -60,7 +63,10 @@ def add_failover_state(
 def add_standby_results(
     balancers: tuple[Balancer, ...], seen: Observation[StandbysView] | None, now_s: float
 ) -> tuple[Balancer, ...]:
-    """A result ends when its load balancer is no longer up, because the next process reads its files again."""
+    """Return the load balancers with the results of the probes at their own addresses.
+
+    A result ends when its load balancer is no longer up, because the next process reads its files again.
+    """
     if seen is None:
         return balancers
     results = {result.node: result for result in seen.view.results}
@@ -75,7 +81,10 @@ def add_standby_results(
 
 
 def drop_faults_of_probes(view: BalancerView) -> BalancerView:
-    """For a standby: its few errors are those of consoles or of its former clients, and reach no client now."""
+    """Return the view of a standby without faults, unless it has many errors.
+
+    Its few errors are those of consoles or of its former clients, and reach no client now.
+    """
     facts = view.facts
     if any((route.errors_s or 0.0) >= MIN_CLIENT_REQUESTS_PER_S for route in (*facts.frontends, *facts.backends)):
         return view

@@ -6,7 +6,7 @@ A server that fails its check is unknown, and not down, if all of this holds:
 2. The failure is not the server's own report of a fault, such as HTTP 503.
 3. Clients were served by a server while it failed the check for the same reason. Where no load balancer counts
    answers, a probe that succeeds while all servers in service fail alike shows that.
-4. No load balancer has seen the server fail its own check.
+4. The server does not fail the checks of all load balancers too.
 
 Without rule 3, a command that starts during an outage would call the outage a fault of the check.
 
@@ -24,11 +24,14 @@ from console.cluster.views import HealthView
 
 FAULTY_CHECK_FIX = "correct [health] in the cluster file"
 REJECTION_CODES = (ReasonCode.TLS, ReasonCode.TOKEN_REFUSED)
-"""They leave the health unknown, although the server has answered. Silence has findings of its own."""
+"""The failures that leave the health unknown, although the server has answered. Silence has findings of its own."""
 
 
 class FaultyCheckDetector:
-    """Remembers the reasons that clients have disproved, so that the state does not change with a pause in traffic."""
+    """Finds the failures that are a fault of the health check.
+
+    It remembers the reasons that clients have disproved, so that the state does not change with a pause in traffic.
+    """
 
     def __init__(self) -> None:
         self._has_passed = False
@@ -44,7 +47,7 @@ class FaultyCheckDetector:
         balancers: Sequence[Balancer],
         probes: Sequence[Probe],
     ) -> Sequence[AppServer]:
-        """The servers, of which those are unknown whose failure is a fault of the check."""
+        """Return the servers, with the health unknown where the failure is a fault of the check."""
         if self._has_passed:
             return servers
         doubtful = [server for server in servers if _has_doubtful_failure(server, views.get(server.name))]
@@ -56,7 +59,10 @@ class FaultyCheckDetector:
 
 
 def _has_doubtful_failure(server: AppServer, seen: Observation[HealthView] | None) -> bool:
-    """Rules 2 and 4."""
+    """Whether a server's failure may be a fault of the check.
+
+    It has not reported a fault itself, and not all load balancers see it fail.
+    """
     has_failed = server.health is Health.DOWN or classify(server.reason).code in REJECTION_CODES
     if not has_failed or seen is None or not seen.view.may_be_fault_of_check:
         return False
@@ -65,7 +71,7 @@ def _has_doubtful_failure(server: AppServer, seen: Observation[HealthView] | Non
 
 
 def _are_probes_only_evidence(balancers: Sequence[Balancer], probes: Sequence[Probe]) -> bool:
-    """All probes succeed, and no load balancer counts which server has answered them."""
+    """Whether all probes succeed, and no load balancer counts which server has answered them."""
     is_counted = any(each.facts.has_response_counters and not each.facts.is_counted_in_logs for each in balancers)
     return bool(probes) and not is_counted and all(probe.result is SuccessState.YES for probe in probes)
 

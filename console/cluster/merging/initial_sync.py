@@ -20,26 +20,26 @@ from console.cluster.snapshot import CopySize, Health, Member, MemberState, Repl
 
 MIN_MEASURED_S = 5.0
 MIN_MEASURED_BYTES = 8 * 2**20
-"""Less is only the small collections and first batches with which a sync begins."""
+"""The bytes that a rate needs. Less is only the small collections and first batches with which a sync begins."""
 MIN_CATCH_UP_MEASURED_S = 15.0
-"""A backlog shrinks in batches, so the first seconds give a wrong rate."""
+"""How long a backlog must be watched for a rate. It shrinks in batches, so the first seconds give a wrong one."""
 MIN_WATCHED_SHARE = 0.1
-"""The index builds for fewer of the documents say too little about the others."""
+"""The share of the documents whose index builds must be watched to estimate the others."""
 FINISH_S = 5.0
-"""From the last byte until the other members report it as SECONDARY."""
+"""The time from the last byte until the other members report the member as SECONDARY."""
 SAMPLE_INTERVAL_S = 2.0
 MAX_SAMPLES = 30
 MAX_READ_GAP_S = 30.0
-"""A longer time between two reads was not watched."""
+"""The longest time between two reads that counts as watched."""
 
 
 class SyncTracker:
-    """Keeps a fixed number of values for each member that syncs or is behind."""
+    """Adds rates and estimates to the members that sync or are behind. It keeps a fixed number of values for each."""
 
     def __init__(self) -> None:
         self._attempts: dict[str, _Attempt] = {}
         self._backlogs: dict[str, deque[tuple[float, float]]] = {}
-        """By name: when it was read, and how many seconds of writes it lacked."""
+        """The samples of each member by name: when it was read, and how many seconds of writes it lacked."""
 
     def add_rates(self, replica_set: ReplicaSet, now_s: float) -> ReplicaSet:
         members = tuple(self._track(member, replica_set, now_s) for member in replica_set.members)
@@ -90,7 +90,7 @@ class _Attempt:
         self._read_s = read_s
         self._still_s = 0.0
         self._unreported_still_s = 0.0
-        """The part of it that the member counts as work, as when its source hangs."""
+        """The part of the present standstill that the member counts as work, as when its source hangs."""
         self._lost_s = 0.0
         """The sum of these parts for all earlier standstills."""
         self._rate: float | None = None
@@ -126,7 +126,10 @@ class _Attempt:
         self._read_s = read_s
 
     def add_estimate(self, size: CopySize | None, catch_up_rate: float | None) -> SyncProgress:
-        """A plugin that reports no working time keeps its own estimate."""
+        """Return the progress with its rate and the time left.
+
+        A plugin that reports no working time keeps its own estimate.
+        """
         progress = replace(self._progress, still_s=self._still_s)
         if progress.working_s is None:
             return progress

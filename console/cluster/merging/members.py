@@ -53,12 +53,12 @@ class _Reports:
 
     def __init__(self, roster: MemberDirectory, witnesses: Sequence[_Witness]) -> None:
         self.own: defaultdict[str, list[_Witness]] = defaultdict(list)
-        """By the member's address in the configuration: each connection to it."""
+        """The connections to each member, by its address in the configuration."""
         for witness in witnesses:
             if member := roster.member_by_connection_address.get(witness.view.address):
                 self.own[member].append(witness)
         self.by_peers: defaultdict[str, list[tuple[_Witness, PeerView]]] = defaultdict(list)
-        """By the member's address: how each member that answers sees it."""
+        """How the members that answer see each member, by its address."""
         answering = [witness for witness in witnesses if witness.is_up]
         for witness in answering:
             for peer in witness.view.peers:
@@ -72,7 +72,10 @@ class _Reports:
 def merge_replica_set(
     layout: Layout, nodes: NodeIndex, observed: Mapping[str, Observation[MemberView]], now_s: float
 ) -> tuple[ReplicaSet, MemberDirectory]:
-    """The set by the configuration of its Primary, else by the newest one seen; and which node each member is."""
+    """Return the replica set, and which node each member is.
+
+    The configuration is that of the Primary, or else the newest one seen.
+    """
     views = [(seen.view, _judge_member_health(seen, now_s, layout.stale_after_s)) for seen in observed.values()]
     with_config = (_Witness(name="", view=view, aged=aged) for view, aged in views if view.config)
     source = max(with_config, key=lambda w: w.authority, default=None)
@@ -111,9 +114,10 @@ def merge_replica_set(
 
 
 def _mark_standalone(witness: _Witness, roster: MemberDirectory) -> _Witness:
-    """A member that was started without replication accepts writes, but is no Primary, and has no vote.
+    """Return the witness with an unknown health, if its member was started without replication.
 
-    It is not called down, because that would count as proof that its process has ended.
+    Such a member accepts writes, but is no Primary, and has no vote. It is not called down, because that would count as
+    proof that its process has ended.
     """
     view = witness.view
     if view.set_name or not witness.is_primary or view.address not in roster.member_by_connection_address:
@@ -124,7 +128,10 @@ def _mark_standalone(witness: _Witness, roster: MemberDirectory) -> _Witness:
 
 
 def _mark_unlisted(member: Member, roster: MemberDirectory, reports: _Reports) -> Member:
-    """A cluster file without any member node does not need one for a member that can be read."""
+    """Return the member marked as unlisted, if no node of the cluster file is this member.
+
+    A cluster file without any member node does not need one for a member that can be read.
+    """
     if not member.configured or member.address in roster.nodes:
         return member
     if reports.own[member.address]:
@@ -133,7 +140,7 @@ def _mark_unlisted(member: Member, roster: MemberDirectory, reports: _Reports) -
 
 
 def _judge_by_peers(member: Member, members: Sequence[Member], reports: _Reports) -> Member:
-    """A silent member is down if all its peers that answer report that, and they have a majority of the votes.
+    """Return a silent member as down, if all its peers that answer report that, and have a majority of the votes.
 
     A minority may be cut off together with this console, while the other members have a Primary.
     """
@@ -165,7 +172,10 @@ def _judge_member_health(observation: Observation[MemberView], now_s: float, sta
 
 
 def _is_set_known(config: Sequence[MemberConfig], roster: MemberDirectory, witnesses: Sequence[_Witness]) -> bool:
-    """Every voting member was read once, and a configuration was read, or all report that they have none."""
+    """Whether the set is known.
+
+    Every voting member was read once, and a configuration was read, or all report that they have none.
+    """
     voters = {entry.address for entry in config if entry.votes and not entry.newly_added}
     for witness in witnesses:
         matters = not config or roster.member_by_connection_address.get(witness.view.address) in voters
@@ -210,7 +220,10 @@ def _list_other_members(
 
 
 def _merge_other_member(witness: _Witness, node: NodeLine | None, *, has_config: bool) -> Member:
-    """While no configuration could be read, a member is outside only if it reports that itself."""
+    """Return a member that no known configuration lists.
+
+    While none could be read, it counts as outside only if it reports that itself.
+    """
     configured = not has_config and (not witness.is_up or bool(witness.view.set_name))
     address = witness.view.address
     domain = node.failure_domain if node else ""
@@ -252,7 +265,10 @@ def _to_config_address(roster: MemberDirectory, address: str | None) -> str | No
 
 
 def add_stopped_service_reasons(members: Sequence[Member], nodes: Sequence[Node]) -> tuple[Member, ...]:
-    """A stopped service explains better than any failed connection why the state of its member is unknown."""
+    """Return the members, with the stopped service as the reason where their state is unknown.
+
+    A stopped service explains better than any failed connection why the state of its member is unknown.
+    """
     stopped = {node.name for node in nodes if node.service_state is ServiceState.STOPPED}
     return tuple(
         replace(member, reason="it does not answer, and its service is stopped")
@@ -294,7 +310,7 @@ def _make_own_report(address: str, own: _Witness | None) -> Member:
 def _find_lag_s(
     own: _Witness | None, lag_witness: _Witness | None, peer_views: Sequence[tuple[_Witness, PeerView]]
 ) -> float | None:
-    """Seconds behind, by one document: the Primary's, else that of the member in the highest term."""
+    """Return the lag of a member from one report: the Primary's, or else that of the member in the highest term."""
     if lag_witness is None:
         return None
     if lag_witness is own and lag_witness.is_primary:

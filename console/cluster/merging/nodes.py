@@ -18,7 +18,10 @@ from console.cluster.views import HostView, ServiceView, SizeView
 SAME_DISK_TOLERANCE = 0.01
 """The part of a disk by which two readings of its free space may differ."""
 HOST_STALE_AFTER_S = 60.0
-"""Hosts are read rarely and change slowly, so their values count for longer than a service's health."""
+"""The age from which the values of a host are unknown.
+
+Hosts are read rarely and change slowly, so their values count for longer than a service's health.
+"""
 
 
 NodeObservations = tuple[Observation[HostView] | None, Observation[ServiceView] | None, Observation[SizeView] | None]
@@ -73,9 +76,10 @@ def _with_fuller_disk(node: Node, member: Member | None) -> Node:
 
 
 def _is_same_disk(disk: DataDiskUsage, member: Member) -> bool:
-    """The host's figures are then those of `df`, while MongoDB counts the space that is reserved for root as used.
+    """Whether the host and the member have measured the same disk, judged by its free space.
 
-    Both leave it out of the free space. A member with a directory for each database may report another disk.
+    The host's figures are those of `df`, while MongoDB counts the space that is reserved for root as used. Both leave
+    it out of the free space. A member with a directory for each database may report another disk.
     """
     free_bytes = (member.disk_bytes or 0) - (member.disk_used_bytes or 0)
     return abs(free_bytes - disk.free_bytes) <= SAME_DISK_TOLERANCE * disk.usable_bytes
@@ -87,7 +91,7 @@ def _compute_disk_usage(owner: Node) -> float:
 
 @cache_by_identity
 def _group_by_host(nodes: tuple[NodeLine, ...]) -> Mapping[str, Sequence[str]]:
-    """For each node, all that may use its CPUs: those of its machine, or else those with its address."""
+    """Return for each node all that may use its CPUs: those of its machine, or else those with its address."""
     by_address: defaultdict[str, list[str]] = defaultdict(list)
     by_machine: defaultdict[str, list[str]] = defaultdict(list)
     for config in nodes:

@@ -10,7 +10,10 @@ from console.cluster.snapshot import Health, PoolMember
 from console.cluster.views import BalancerView
 
 MAX_SERVERS_METERED_PER_S = 100
-"""Entries of one load balancer whose counters are evaluated per second; in larger ones, the rates are older."""
+"""How many entries of one load balancer have their counters evaluated per second.
+
+In larger ones, the rates are older.
+"""
 
 
 class PoolReadMerger:

@@ -12,11 +12,11 @@ from console.cluster.views import HealthView, MemberView
 
 FLAP_THRESHOLD = 3
 FLAP_WINDOW_S = 60.0
-"""A server that began to fail FLAP_THRESHOLD times within this time is unstable."""
+"""The time within which a server must begin to fail FLAP_THRESHOLD times to be unstable."""
 
 
 class FlapDetector:
-    """When each server began to fail."""
+    """Remembers when each server began to fail, and keeps an unstable one down."""
 
     def __init__(self) -> None:
         self._failing: set[str] = set()
@@ -36,11 +36,14 @@ class FlapDetector:
 
 
 class UptimeCorrector:
-    """A member that was paused does not know that, and reports that it has seen its peers all the time."""
+    """Corrects for how long a member reports to have seen its peers.
+
+    A member that was paused does not know that, and reports that it has seen its peers all the time.
+    """
 
     def __init__(self) -> None:
         self._processes: dict[str, str | None] = {}
-        """By address, the process that answered the latest read; None if none did."""
+        """The process that answered the latest read, by address; None if none did."""
         self._returned_s: dict[str, float] = {}
 
     def cap_peer_uptimes_after_restart(self, view: MemberView, at_s: float) -> MemberView:
@@ -63,7 +66,7 @@ class ProcessTracker:
 
     def __init__(self) -> None:
         self._latest: dict[str, Member] = {}
-        """By name, the latest report with the identity of its process."""
+        """The latest report of each member that has the identity of its process, by name."""
         self._planned: set[str] = set()
         """The members whose next start is the work of an operator."""
         self._restarts_s: dict[str, list[float]] = {}

@@ -42,7 +42,7 @@ def make_assumed_entry(balancer: str, server: str, address: str) -> PoolMember:
 def add_implicit_balancer(
     layout: Layout, servers: Sequence[AppServer], balancers: tuple[Balancer, ...]
 ) -> tuple[Sequence[AppServer], tuple[Balancer, ...]]:
-    """The servers and the load balancers by rule 1."""
+    """Return the servers and the load balancers, with an implicit one if the cluster file has none."""
     used = set() if balancers else {node.name for node in layout.role("app") if not node.spare}
     if not used:
         return servers, balancers
@@ -67,7 +67,7 @@ def add_implicit_balancer(
 
 
 def assume_checks(servers: Sequence[AppServer], balancers: Sequence[Balancer]) -> Sequence[AppServer]:
-    """The servers by rule 2."""
+    """Return the servers, with this console's health check as the result of the unmanaged load balancer's check."""
     if all(balancer.is_managed for balancer in balancers):
         return servers
 

@@ -34,16 +34,16 @@ class FailurePrediction(Immutable, kw_only=True):
 
     @property
     def is_survived(self) -> bool | None:
-        """None if it is unknown."""
+        """Whether requests and writes would succeed again; None if that is unknown."""
         return _find_worst_result(self.takeovers)
 
     def survives(self, service: str) -> bool | None:
-        """The same for `requests` or for `writes` alone."""
+        """Whether `requests`, or `writes`, would succeed again; None if that is unknown."""
         return _find_worst_result(takeover for takeover in self.takeovers if takeover.service in ("", service))
 
     @property
     def depends_on_clients(self) -> bool:
-        """Whether the only doubt is that of rule 2."""
+        """Whether the only doubt is that clients must find another load balancer themselves."""
         return self.is_survived is None and all(takeover.successors for takeover in self.deciding)
 
     @property
@@ -53,7 +53,10 @@ class FailurePrediction(Immutable, kw_only=True):
 
 
 def predict_failures(snapshot: Snapshot, only: str = "") -> list[FailurePrediction]:
-    """For each machine in use, and each failure domain that has several of them; or only for the one of this name."""
+    """Predict the loss of each machine in use, and of each failure domain that has several of them.
+
+    With `only`, predict only the loss of that name.
+    """
     return [
         predict_failure(snapshot, name, kind, nodes)
         for name, kind, nodes in _list_losses(snapshot)
@@ -62,7 +65,7 @@ def predict_failures(snapshot: Snapshot, only: str = "") -> list[FailurePredicti
 
 
 def predict_machine_failure(snapshot: Snapshot, name: str) -> FailurePrediction | None:
-    """For the machine of this name, without a look at the others; None if it is not in use."""
+    """Predict the loss of the machine of this name, without a look at the others; None if it is not in use."""
     machine = next((machine for machine in list_machines(snapshot.nodes) if machine.name == name), None)
     if machine is None:
         return next(iter(predict_failures(snapshot, name)), None)
@@ -94,7 +97,7 @@ def list_used_nodes(snapshot: Snapshot) -> tuple[Node, ...]:
 def predict_failure(
     snapshot: Snapshot, name: str, kind: Literal["machine", "domain"], nodes: Sequence[str]
 ) -> FailurePrediction:
-    """For the loss of these nodes at once."""
+    """Predict the loss of these nodes at once."""
     lost = set(nodes)
     takeovers = tuple(predict_takeovers(snapshot, lost))
     if doubt := _describe_unidentified_machine(snapshot, lost):
@@ -118,7 +121,7 @@ def _describe_unidentified_machine(snapshot: Snapshot, lost: Set[str]) -> str:
 
 @cache_by_identity
 def _list_unlisted_nodes(snapshot: Snapshot) -> Sequence[str]:
-    """Those that a load balancer or the replica set has, but the cluster file does not."""
+    """Return the nodes that a load balancer or the replica set has, but the cluster file does not."""
     listed = {node.name for node in snapshot.nodes}
     tiers = snapshot.managed_balancers, snapshot.replica_set.members, [s for s in snapshot.app_servers if s.entries]
     return list(dict.fromkeys(part.name for tier in tiers for part in tier if part.name not in listed))
@@ -130,7 +133,7 @@ def _find_unreached_nodes(snapshot: Snapshot) -> Set[str]:
 
 
 def _find_unplaced_working_nodes(snapshot: Snapshot, unidentified: Set[str]) -> set[str]:
-    """Without those that the cluster file places on a shared machine."""
+    """Return the unidentified nodes that work, without those that the cluster file places on a shared machine."""
     names = {name for name in unidentified if not find_shared_machine(snapshot.nodes, name)}
     parts = (snapshot.find_balancer(n) or snapshot.find_app_server(n) or snapshot.find_member(n) for n in names)
     return {part.name for part in parts if part and part.health is Health.UP}

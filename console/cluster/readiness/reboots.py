@@ -28,7 +28,7 @@ NAME_AND_CODE_BY_FIELD = {
     "mounts": ("mounts", MOUNT_CODE),
     "updates": (UPDATES_TEST, START_CODE),
 }
-"""For the results in a `RebootReport`."""
+"""The name of the test and the code of its finding, for each result in a `RebootReport`."""
 FAULT_KIND_BY_FIELD = {
     "configuration": "configuration error",
     "prerequisites": "a prerequisite is missing",
@@ -47,7 +47,7 @@ def name_fault(test: ReadinessTest) -> str:
 
 
 def applies_to_lab(test: ReadinessTest) -> bool:
-    """Whether it was made, or says that the host has not answered."""
+    """Whether a lab shows this test: it was made, or says that the host has not answered."""
     return test.result is not Result.NOT_CHECKED or test.name == HOST_TEST
 
 
@@ -66,7 +66,10 @@ def list_reboot_tests(snapshot: Snapshot, node: str) -> Iterator[ReadinessTest]:
 
 
 def _test_failover_autostart(snapshot: Snapshot, node: str) -> Iterator[ReadinessTest]:
-    """`stop` disables the program on purpose, also before it shuts a virtual machine down: a boot brings no clients."""
+    """Yield the test that the failover program starts at boot, unless an operator has stopped it.
+
+    `stop` disables the program on purpose, also before it shuts a virtual machine down, so a boot brings no clients.
+    """
     host = find_failover_status(snapshot, node)
     if host is None or not host.addresses or host.is_stopped_and_disabled:
         return

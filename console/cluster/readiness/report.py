@@ -29,7 +29,7 @@ class Pause(Immutable):
     duration_s: float
     has_election: bool
     measured_at: datetime | None = None
-    """None if it is expected from the settings."""
+    """When it was measured; None if it is expected from the settings."""
 
 
 class Drill(Immutable):
@@ -43,17 +43,20 @@ class Drill(Immutable):
 
 
 class ReadinessRow(Immutable, kw_only=True):
-    """One machine or failure domain."""
+    """The tests of one machine or failure domain."""
 
     prediction: FailurePrediction
     pauses: tuple[Pause, ...]
     drills: tuple[Drill, ...]
     failure_tests: tuple[ReadinessTest, ...]
-    """The first one is the prediction itself."""
+    """The tests of "if it fails now". The first one is the prediction itself."""
     reboot_tests: tuple[ReadinessTest, ...]
-    """Empty for a failure domain."""
+    """The tests of "after a reboot"; empty for a failure domain."""
     is_simulated: bool = False
-    """A machine of a lab does not boot. Its row has only those tests of a reboot that could be made."""
+    """Whether the machine belongs to a lab, and so does not boot.
+
+    Its row has only those tests of a reboot that could be made.
+    """
 
     @property
     def tests(self) -> tuple[ReadinessTest, ...]:
@@ -73,7 +76,7 @@ class Readiness(Immutable):
 
 
 def assess_readiness(snapshot: Snapshot, measured: Sequence[Pause] = (), drills: Sequence[Drill] = ()) -> Readiness:
-    """`measured`: the pauses of past takeovers. Both lists have the newest first."""
+    """Return all tests of readiness. `measured` has the pauses of past takeovers. Both lists have the newest first."""
     rows = [_make_row(snapshot, prediction, measured, drills) for prediction in predict_failures(snapshot)]
     unsaved = make_test(snapshot, "unsaved state", "", snapshot.cluster, UNSAVED_STATE)
     unmanaged = make_test(snapshot, "load balancer", "", snapshot.cluster, UNMANAGED_BALANCER)
@@ -97,7 +100,7 @@ def make_takeover_test(snapshot: Snapshot, prediction: FailurePrediction) -> Rea
 
 
 def list_takeover_faults(snapshot: Snapshot, code: str, subject: str) -> list[str]:
-    """Those of the tests of "if it fails now" for one machine, failure domain or node."""
+    """Return the faults that the tests of "if it fails now" find for one machine, failure domain or node."""
     if code == TAKEOVER_CODE:
         tests = [make_takeover_test(snapshot, prediction) for prediction in predict_failures(snapshot, subject)]
     else:
@@ -129,7 +132,10 @@ def _make_row(
 
 
 def _list_pausing_takeovers(prediction: FailurePrediction) -> list[Takeover]:
-    """Clients that must switch to another load balancer also wait for an election. In an outage, no pause matters."""
+    """Return the takeovers during which requests or writes would pause.
+
+    Clients that must switch to another load balancer also wait for an election. In an outage, no pause matters.
+    """
     has_successors = all(each.succeeds or each.successors for each in prediction.deciding)
     return [each for each in prediction.takeovers if each.paused_service and has_successors]
 

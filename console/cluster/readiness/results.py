@@ -15,7 +15,7 @@ NOT_TESTED_YET = "not tested yet"
 
 
 class Result(StrEnum):
-    """The worst first."""
+    """The result of a test; the worst comes first."""
 
     FAILED = "failed"
     ACCEPTED = "accepted"
@@ -27,7 +27,7 @@ RESULT_BY_OUTCOME = {True: Result.PASSED, False: Result.FAILED, None: Result.NOT
 
 
 class ReadinessTest(Immutable, kw_only=True):
-    """Its code and subject are those with which a site can accept its failure."""
+    """One test with its result. Its code and subject are those with which a site can accept its failure."""
 
     name: str
     code: str
@@ -36,13 +36,13 @@ class ReadinessTest(Immutable, kw_only=True):
     detail: str
     fix: str
     program: str
-    """As in its `Verification`."""
+    """The program whose configuration has failed the test, if any."""
     age_s: float | None
     faults: tuple[str, ...]
-    """As in its finding."""
+    """The single faults that it has found, as its finding has them."""
     accepted_risk: AcceptedRisk | None
     acceptance_advice: str
-    """Set if the site has accepted another fault with this code and subject."""
+    """How to accept this fault too, if the site has accepted another one with this code and subject."""
 
     @property
     def is_fault(self) -> bool:
@@ -59,7 +59,10 @@ def make_test(
     *,
     faults: tuple[str, ...] | None = None,
 ) -> ReadinessTest:
-    """`faults` is needed if its finding has other ones than the parts of the detail."""
+    """Return a test with this result, which counts as accepted if the site accepts its faults.
+
+    `faults` is needed if its finding has other ones than the parts of the detail.
+    """
     if found.is_passed is False:
         faults = split_faults(found.detail) if faults is None else faults
         risk = find_accepted_risk(snapshot.accepted_risks, code, subject, snapshot.at, faults)

@@ -35,7 +35,10 @@ def list_takeover_tests(snapshot: Snapshot, node: str) -> Iterator[ReadinessTest
 
 
 def _test_failover(snapshot: Snapshot, host: FailoverStatus) -> Iterator[ReadinessTest]:
-    """The findings decide. Those about an address are listed once, with its holder."""
+    """Yield the tests of a host's failover, from the findings.
+
+    Those about an address are listed once, with its holder.
+    """
     subjects = (host.node, *host.held_addresses)
     faults = [each for each in snapshot.findings if each.code in FAILOVER_FIX_BY_CODE and each.subject in subjects]
     for fault in faults:

@@ -22,7 +22,10 @@ from console.cluster.snapshot import Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
 
 MISSED_ANNOUNCEMENTS = 4
-"""A standby waits for three announcements of the holder, and for up to one more if its priority is low (RFC 5798)."""
+"""The announcements that pass before a takeover.
+
+A standby waits for three of the holder, and for up to one more if its priority is low (RFC 5798).
+"""
 ACCESS_FIX = "correct the connection string, or the paths to the members"
 MEMBER_FIX = "add or repair a member elsewhere"
 UNKNOWN = "unknown"
@@ -40,15 +43,15 @@ class Takeover(Immutable):
     """The load balancers that would get the clients, or the members of which one would become Primary."""
     paused_service: Literal["", "requests", "writes"] = ""
     pause_s: float = 0.0
-    """As expected from the settings."""
+    """The length of the pause, as expected from the settings."""
     role: str = ""
-    """That of the nodes which would take over; empty if it is about none in particular."""
+    """The role of the nodes that would take over; empty if it is about none in particular."""
     service: Literal["", "requests", "writes"] = ""
     """What it decides about; empty: both."""
 
 
 def predict_takeovers(snapshot: Snapshot, lost: Set[str]) -> Iterator[Takeover]:
-    """Those of the tiers that the loss of these machines concerns."""
+    """Yield what each tier would do that the loss of these nodes concerns."""
     site = read_site(snapshot)
     worlds = (*list_worst_worlds(site), find_best_world(site))
     services = [site.serve({**world, **dict.fromkeys(lost, State.DOWN)}) for world in worlds]
@@ -77,7 +80,7 @@ def _predict_requests(site: Site, lost: Set[str], services: Sequence[Service]) -
 
 
 def _predict_entrance(site: Site, entrance: Entrance, lost: Set[str], services: Sequence[Service]) -> Takeover | None:
-    """None if its clients stay where they are."""
+    """Return where the clients of an entrance would go after the loss; None if they stay where they are."""
     address = entrance.address
     results = {address not in service.closed_addresses for service in services}
     unread = [name for name in entrance.balancers if name not in lost and site.balancers[name].state is State.UNKNOWN]
@@ -124,7 +127,10 @@ def _suggest_joining_election(host: FailoverStatus, address: str) -> str:
 
 
 def _predict_servers(snapshot: Snapshot, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:
-    """`services` are those of the worlds in which clients reach a load balancer."""
+    """Yield what the backends would do after the loss.
+
+    `services` are those of the worlds in which clients reach a load balancer.
+    """
     pools = [pool for service in services for pool in service.pools]
     empty = {pool.backend for pool in pools if not pool.working}
     for backend in sorted(empty):

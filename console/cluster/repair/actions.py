@@ -52,7 +52,10 @@ HOST_ACTIONS = ("restart", "reload", "resync", "move-address")
 def list_actions(
     finding: Finding, proposal: NextStep, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
 ) -> list[PossibleStep]:
-    """`proposal` is the step that the finding names itself; its action is planned like any other."""
+    """Return the actions that can help against a finding, the least drastic first.
+
+    `proposal` is the step that the finding names itself; its action is planned like any other.
+    """
     # Nothing can be repaired on a silent machine, but there may be a way around what its loss has stopped.
     outages = [f for f in snapshot.findings if f.cause == finding.key and f.severity is Severity.CRITICAL]
     faults = [finding, *outages] if finding.code == SILENT_MACHINE_CODE else [finding]
@@ -98,7 +101,10 @@ def _returns_unrepaired_node(step: NextStep, snapshot: Snapshot) -> bool:
 
 
 def _is_step_down_doubtful(suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
-    """The Primary that the servers may still use is gone, or only one server runs, whose fault may be its own."""
+    """Whether a step-down may not help.
+
+    The Primary that the servers may still use is gone, or only one server runs, whose fault may be its own.
+    """
     nodes = filter(None, map(snapshot.find_node, suspects))
     running = [node for node in nodes if node.service_state is ServiceState.RUNNING]
     return bool(list_lost_voters(snapshot)) or len(running) == 1
@@ -201,13 +207,16 @@ def _can_restart_help(server: AppServer, suspects: tuple[str, ...], evidence: Ev
 
 
 def _may_run_old_code(name: str, evidence: Evidence) -> bool:
-    """Old code beside new files fails in the application, and not between two programs."""
+    """Whether a server may fail because it runs old code beside new files.
+
+    That fails in the application, and not between two programs.
+    """
     is_between_programs = any(q.is_about_peer and name in q.nodes and not q.is_routine for q in evidence.quotes[:1])
     return name in evidence.outdated_nodes and name not in evidence.awaited_nodes and not is_between_programs
 
 
 def _gets_clients_while_unhealthy(server: AppServer) -> bool:
-    """A load balancer has no check for it, or one that misses this fault."""
+    """Whether an unhealthy server gets clients: a load balancer has no check for it, or one that misses this fault."""
     used = [entry for entry in server.entries if entry.serving]
     is_unchecked = server.health is Health.DOWN and not all(entry.checked for entry in used)
     may_pass_checks = server.health is not Health.UP and not has_exited(server)
@@ -219,7 +228,10 @@ def _make_detour(action: str, server: str) -> PossibleStep:
 
 
 def _fails_clients(server: AppServer) -> bool:
-    """A health check that fails only for this console, or only for a load balancer, points to the way between them."""
+    """Whether the fault of a server is one that its clients meet.
+
+    A health check that fails only for this console, or only for a load balancer, points to the way between them.
+    """
     if server.health is Health.UP:
         return any(entry.fault for entry in server.entries)
     is_unchecked = not any(entry.checked for entry in server.entries)
@@ -227,7 +239,7 @@ def _fails_clients(server: AppServer) -> bool:
 
 
 def _has_restart_helped(suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts) -> bool:
-    """A server that was restarted without being drained first now answers its clients."""
+    """Whether a server that was restarted without being drained first now answers its clients."""
     names = set(attempts.list_targets("restart")) - set(attempts.list_targets("ready"))
     if not any(is_stalled(server) for server in snapshot.app_servers if server.name in suspects):
         names -= set(attempts.hung_servers)  # the end of a hang says nothing about errors
@@ -235,7 +247,10 @@ def _has_restart_helped(suspects: tuple[str, ...], snapshot: Snapshot, attempts:
 
 
 def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot) -> Iterator[PossibleStep]:
-    """A reload opens closed frontends, and loads a renewed certificate. It does not help against what it has loaded."""
+    """Yield the actions that can repair a load balancer.
+
+    A reload opens closed frontends, and loads a renewed certificate. It does not help against what it has loaded.
+    """
     name = balancer.name
     is_unrepaired = bool(find_unrepaired_fault(snapshot, name))
     outlook = f"start {name}" if is_unrepaired else ""
@@ -265,12 +280,18 @@ def _list_for_balancer(finding: Finding, balancer: Balancer, snapshot: Snapshot)
 
 
 def _is_suspended(finding: Finding, name: str, snapshot: Snapshot) -> bool:
-    """For a service that runs. The end of an earlier process has a time, and a suspension has none."""
+    """Whether the host reports that a running service is suspended.
+
+    The end of an earlier process has a time, and a suspension has none.
+    """
     return any(fact.kind == ClueKind.EXIT and fact.at is None for fact in _list_host_facts(finding, name, snapshot))
 
 
 def _fails_requests(finding: Finding, balancer: Balancer, snapshot: Snapshot) -> bool:
-    """A fault of a virtual address itself is one of the program that moves it."""
+    """Whether the finding means that requests fail on this load balancer.
+
+    A fault of a virtual address itself is one of the program that moves it.
+    """
     host = balancer.failover
     if host and finding.subject in host.addresses:
         return False
@@ -279,7 +300,10 @@ def _fails_requests(finding: Finding, balancer: Balancer, snapshot: Snapshot) ->
 
 
 def _list_for_member(finding: Finding, member: Member, snapshot: Snapshot) -> Iterator[PossibleStep]:
-    """If its process has ended and its service runs, it was restarted already. A loop may be read as running."""
+    """Yield the restart of a lost member.
+
+    If its process has ended and its service runs, it was restarted already. A loop may be read as running.
+    """
     reading = read_node(snapshot, member)
     if reading.is_lost:
         has_ended = any(fact.kind == ClueKind.EXIT for fact in _list_host_facts(finding, member.name, snapshot))

@@ -14,9 +14,9 @@ from console.base.values.outcome import Outcome
 from console.cluster.snapshot import ServiceState, Snapshot
 
 REPEATABLE_ACTIONS = ("restart", "reload", "resync", "step-down")
-"""Their plans are accepted again right after they have run."""
+"""The actions whose plans are accepted again right after they have run."""
 SETTLING_TIME = timedelta(seconds=12)
-"""Counters and health checks still show a fault for this long after its repair."""
+"""How long after a repair the counters and health checks still show the fault."""
 
 
 class Attempt(Immutable, kw_only=True):
@@ -28,9 +28,9 @@ class Attempt(Immutable, kw_only=True):
     at: datetime
     """Its end; of another operator's run, only the start is known."""
     has_service_exited: bool = False
-    """The program itself has failed, and not the command that starts it."""
+    """Whether the program itself has failed, and not the command that starts it."""
     stopped_after_step: int | None = None
-    """Set if its operator has stopped it; 0 before its first step."""
+    """The step after which its operator has stopped it; 0 before its first step, and None if it was not stopped."""
 
     @property
     def is_done(self) -> bool:
@@ -55,10 +55,10 @@ class Attempts(Immutable):
     recovered_nodes: Collection[str] = ()
     """The servers and members that have just become healthy again, for example after work on their hosts."""
     new_subjects: Collection[str] = ()
-    """Their faults have only just appeared, so their services and logs have not been read again yet."""
+    """The subjects whose faults have only just appeared, so that their services and logs have not been read again."""
     running_target: str = ""
     hung_servers: Collection[str] = ()
-    """Those that gave no answer at some time during these faults."""
+    """The servers that gave no answer at some time during these faults."""
     awaited_member: str = ""
     """The lost member on which the servers may still hang (lost_primary.py)."""
 

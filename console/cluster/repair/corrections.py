@@ -32,7 +32,7 @@ def describe_correction(finding: Finding, snapshot: Snapshot, suspects: tuple[st
 
 
 def get_evidence(finding: Finding, snapshot: Snapshot) -> Evidence:
-    """Empty if no host was asked."""
+    """Return the evidence on a finding; an empty one if no host was asked."""
     return snapshot.find_evidence(finding) or Evidence(finding=finding.key, onset=snapshot.at)
 
 

@@ -13,7 +13,7 @@ from console.cluster.snapshot import AppServer, Finding, Health, Severity, Snaps
 
 
 def list_detours(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[PossibleStep]:
-    """A healthy server that is not used, another load balancer, or another Primary."""
+    """Yield the ways around a fault: a healthy server that is not used, another load balancer, or another Primary."""
     is_critical = finding.severity is Severity.CRITICAL
     for shared in list_virtual_addresses(snapshot) if is_critical else ():
         if tuple(shared.holders) == suspects and len(suspects) == 1:
@@ -41,7 +41,7 @@ def make_address_move(shared: VirtualAddress) -> PossibleStep:
 
 
 def has_no_weight(server: AppServer) -> bool:
-    """The old weights on a load balancer that is down do not count."""
+    """Whether a server has the weight 0 everywhere. The old weights on a load balancer that is down do not count."""
     return {entry.weight for entry in server.known_pool_entries} == {0}
 
 
@@ -53,7 +53,7 @@ def make_weight_restore(server: AppServer, snapshot: Snapshot) -> Iterator[Possi
 
 
 def list_standbys_to_start(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> Iterator[PossibleStep]:
-    """Clients fail on a running holder, and its address cannot move because the standby is down.
+    """Yield the start of each standby that is down, if clients fail on a running holder whose address cannot move.
 
     They come after the repairs, because the address may need a second step to move. For the same reason, there are
     none if the holder has newer files: somebody has probably corrected it, so that only its reload is missing.

@@ -33,7 +33,7 @@ from console.cluster.site_model.symptoms import has_exited, is_timing_out
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 
 RECOVERY_TIME = timedelta(seconds=45)
-"""The timeouts of drivers end within this time, and the servers work off their queues."""
+"""The time within which the timeouts of drivers end, and the servers work off their queues."""
 SILENCE_CODES = (*LOST_MEMBER_CODES, "member-unreachable")
 SYMPTOM_CODES = (ELECTION_CODE, *SERVER_SYMPTOM_CODES, *BACKEND_SYMPTOM_CODES, *SITE_SYMPTOM_CODES)
 
@@ -46,7 +46,7 @@ class LostPrimaryTracker:
         self._seen_at: datetime | None = None
 
     def find_awaited_member(self, snapshot: Snapshot, recovered_nodes: Collection[str]) -> str:
-        """Its name; empty outside the time of rule 1."""
+        """Return the name of the silent member on which the servers may still hang; empty if there is none."""
         codes = {finding.code for finding in snapshot.findings}
         silent = _find_silent_member(snapshot)
         is_over = self._seen_at is None or abs(snapshot.at - self._seen_at) > RECOVERY_TIME
@@ -63,7 +63,10 @@ class LostPrimaryTracker:
 
 
 def _find_silent_member(snapshot: Snapshot) -> str:
-    """A console that is short of CPU time misses answers too, but has no finding for that."""
+    """Return the name of a lost member that is silent; empty if there is none.
+
+    A console that is short of CPU time misses answers too, but has no finding for that.
+    """
     reported = {finding.subject for finding in snapshot.findings if finding.code in SILENCE_CODES}
     members = (member for member in snapshot.replica_set.members if member.configured and not member.arbiter)
     lost = (member.name for member in members if member.name in reported or is_unreachable_by_all(member))
@@ -71,7 +74,10 @@ def _find_silent_member(snapshot: Snapshot) -> str:
 
 
 def _is_election_recent(snapshot: Snapshot) -> bool | None:
-    """None if its time is unknown, as in the first reading of a new Primary. Without one, the last write counts."""
+    """Whether the election was within SERVER_HANG_TIME; without a Primary, whether its loss or the last write was.
+
+    None if that time is unknown, as in the first reading of a new Primary.
+    """
     if primary := snapshot.replica_set.primary:
         return None if primary.election_at is None else snapshot.at - primary.election_at <= SERVER_HANG_TIME
     elapsed_s = measure_time_without_primary_s(snapshot)
@@ -81,7 +87,7 @@ def _is_election_recent(snapshot: Snapshot) -> bool | None:
 def describe_wait_for_timeouts(
     finding: Finding, suspects: Sequence[str], snapshot: Snapshot, attempts: Attempts
 ) -> str:
-    """The instruction of rule 2; empty if it does not apply."""
+    """Return the instruction to wait while the servers hang on a silent member; empty if it does not apply."""
     servers = filter(None, map(snapshot.find_app_server, suspects))
     is_symptom = finding.code in SYMPTOM_CODES and any(_may_only_hang(server, snapshot) for server in servers)
     is_lag = finding.code == "member-lagging" and finding.subject != attempts.awaited_member
@@ -91,7 +97,7 @@ def describe_wait_for_timeouts(
 
 
 def is_premature(step: PossibleStep, snapshot: Snapshot, attempts: Attempts) -> bool:
-    """Whether rule 3 excludes this step."""
+    """Whether a step must wait while the servers hang on a silent member."""
     if not attempts.awaited_member:
         return False
     server = snapshot.find_app_server(step.target)

@@ -28,7 +28,10 @@ RESOURCE_BY_ERROR_NUMBER = {
     errno.EDQUOT: Resource.SPACE,
     errno.ENOMEM: Resource.MEMORY,
 }
-"""A process that has ended cannot be measured. Every program reports these in the words of the operating system."""
+"""The resource that each error of the operating system is about.
+
+A process that has ended cannot be measured, but every program reports these errors in the same words.
+"""
 
 
 class Correction(NamedTuple):
@@ -51,7 +54,10 @@ def find_program_error(evidence: Evidence, suspects: Collection[str], snapshot: 
 
 
 def find_outside_cause(evidence: Evidence, suspects: tuple[str, ...], snapshot: Snapshot) -> Correction | None:
-    """A cause that no restart of these servers can end: another service, their clients, or an intended answer."""
+    """Return the correction for a cause that no restart of these servers can end; None if there is none.
+
+    Such a cause is another service, their clients, or an intended answer.
+    """
     servers = list(filter(None, map(snapshot.find_app_server, suspects)))
     if not servers:
         return None
@@ -73,7 +79,7 @@ def find_outside_cause(evidence: Evidence, suspects: tuple[str, ...], snapshot: 
 
 
 def find_wrong_listener(evidence: Evidence, nodes: Collection[str]) -> Correction | None:
-    """A program listens where the other nodes cannot reach it, or another one has its port."""
+    """Return the correction if a program listens where the other nodes cannot reach it, or another one has its port."""
     for fact in evidence.facts:
         if fact.kind == ClueKind.LISTENER and (hosts := tuple(node for node in fact.nodes if node in nodes)):
             if fact.unit_to_stop:

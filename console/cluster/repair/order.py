@@ -16,6 +16,6 @@ def add_repairs(snapshot: Snapshot, repairs: tuple[Repair, ...]) -> Snapshot:
 
 
 def put_remedy_first(findings: tuple[Finding, ...], snapshot: Snapshot) -> tuple[Finding, ...]:
-    """The same findings, beginning with that cause and its consequences."""
+    """Return the findings, beginning with the causes whose step may end an outage, and their consequences."""
     causes = {repair.finding for repair in snapshot.repairs if repair.is_remedy}
     return tuple(sorted(findings, key=lambda finding: (finding.cause or finding.key) not in causes))

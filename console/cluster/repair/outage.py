@@ -30,15 +30,15 @@ class Gain(NamedTuple):
     """How many lacks an action ends. What clients get counts first."""
 
     likeliest: int = 0
-    """Writes and answers, in the likeliest world."""
+    """The lacks of writes and answers that it ends in the likeliest world."""
     total: int = 0
     """The same, summed over all worlds."""
     prerequisites: int = 0
-    """Addresses and servers, summed over all worlds."""
+    """The lacks of addresses and servers that it ends, summed over all worlds."""
 
 
 class Outage:
-    """It is false if clients lack nothing."""
+    """What clients lack now. As a condition, it is false if they lack nothing."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self.site = read_site(snapshot)
@@ -70,7 +70,10 @@ class Outage:
         return Gain(for_clients[0], sum(for_clients), sum(gain["address"] + gain["servers"] for gain in gains))
 
     def _list_doubts(self) -> list[Doubt]:
-        """A member that is starting may work at any moment."""
+        """Return the nodes whose states are doubtful.
+
+        That includes a member that is starting, which may work at any moment.
+        """
         site = self.site
         starting = (Doubt((name,), (each.state, State.WORKS)) for name, each in site.members.items() if each.is_waiting)
         return [*list_doubts(site.members), *starting, *list_doubts(site.balancers), *list_server_doubts(site)]
@@ -115,7 +118,10 @@ def _list_lacks(service: Service) -> set[Lack]:
 
 
 def _is_credible(lack: Lack, site: Site) -> bool:
-    """False if clients are seen to get it, or if a planned downtime has taken it away."""
+    """Whether a lack is real.
+
+    It is not if clients are seen to get that thing, or if a planned downtime has taken it away.
+    """
     snapshot = site.snapshot
     if lack.kind == "writes":
         return snapshot.availability.writes.result is not SuccessState.YES

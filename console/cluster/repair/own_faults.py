@@ -8,7 +8,7 @@ from console.cluster.snapshot import Health, Severity, Snapshot
 
 
 def find_own_fault(snapshot: Snapshot, name: str) -> str:
-    """Empty if it works, or if the clients fail for a reason elsewhere."""
+    """Return what a node fails by itself; empty if it works, or if the clients fail for a reason elsewhere."""
     balancer = snapshot.find_balancer(name)
     if balancer is None or (host := balancer.failover) is None:
         return find_server_fault(snapshot, name)

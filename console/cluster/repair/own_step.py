@@ -108,8 +108,9 @@ def _apply_evidence(step: NextStep, finding: Finding, snapshot: Snapshot) -> Nex
 
 
 def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snapshot) -> bool:
-    """Some operation is slow on every busy site. That explains requests that wait, but no error with another reason.
+    """Whether the slow operations of a member explain a finding.
 
+    Some operation is slow on every busy site. That explains requests that wait, but no error with another reason.
     Operations that wait for the secondaries are only a consequence. A server that fails while its peers serve from the
     same database has a fault of its own, unless all its workers are busy.
     """
@@ -130,7 +131,10 @@ def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snaps
 
 
 def _fails_before_database(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
-    """A load balancer rejects the requests, or the servers get none. One that times out may wait for the database."""
+    """Whether requests fail before they reach the database: a load balancer rejects them, or the servers get none.
+
+    A request that times out may wait for the database.
+    """
     servers = map(snapshot.find_app_server, suspects)
     if all(server and (has_exited(server) or not any(entry.weight for entry in server.entries)) for server in servers):
         return True

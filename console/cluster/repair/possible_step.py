@@ -6,18 +6,21 @@ from console.base.values.immutable import Immutable
 from console.cluster.repair.measured_causes import Correction
 
 MAX_PLANNED_NODES = 3
-"""Nodes that share a fault have equal plans, so a few stand for a thousand."""
+"""The most nodes for which a step is planned.
+
+Nodes that share a fault have equal plans, so a few stand for a thousand.
+"""
 
 
 class Need(Enum):
     """What becomes of a candidate that is refused or used up."""
 
     OPTIONAL = auto()
-    """It goes around the fault, and is left out."""
+    """The step goes around the fault, and is left out."""
     POSSIBLE = auto()
-    """It may repair the fault, by itself or after a correction."""
+    """The step may repair the fault, by itself or after a correction."""
     REQUIRED = auto()
-    """The cluster is not healthy without it, so a person must remove what prevents it."""
+    """The cluster is not healthy without the step, so a person must remove what prevents it."""
 
 
 class PossibleStep(Immutable):
@@ -30,9 +33,9 @@ class PossibleStep(Immutable):
     remark: str = ""
     outlook: str = ""
     needs_correction: bool = False
-    """It can help only after a person has worked on the host."""
+    """Whether the step can help only after a person has worked on the host."""
     must_be_harmless: bool = False
     correction: Correction | None = None
     obstacle: str = ""
     has_last_resort: bool = False
-    """A runbook may follow that gives up the hosts of the correction."""
+    """Whether a runbook may follow that gives up the hosts of the correction."""

@@ -47,7 +47,10 @@ WAIT_FOR_READS = PossibleStep(
 
 
 def list_possible_steps(finding: Finding, snapshot: Snapshot, attempts: Attempts) -> Iterator[PossibleStep]:
-    """If there is none, or none is accepted, the finding's own instruction is the step (own_step.py)."""
+    """Yield the candidates for the next step of a finding, in the order in which they are tried.
+
+    If there is none, or none is accepted, the finding's own instruction is the step (own_step.py).
+    """
     own = propose_step(finding, snapshot)
     suspects = list_suspects(finding, snapshot)
     if wait := describe_wait_for_timeouts(finding, suspects, snapshot, attempts):
@@ -101,7 +104,7 @@ def _list_corrections(
 def _has_fault_followed_address(
     finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts
 ) -> bool:
-    """The address still takes no connections after its move, although its new holder answers at its own address."""
+    """Whether an address still takes no connections after its move, although its new holder answers at its own."""
     reasons = (probe.reason for probe in snapshot.probes if probe.name == finding.subject)
     is_closed = any(classify(reason).code is ReasonCode.CONNECTION_REFUSED for reason in reasons)
     host = find_failover_status(snapshot, suspects[0])
@@ -110,15 +113,16 @@ def _has_fault_followed_address(
 
 
 def _is_place_unknown(finding: Finding, snapshot: Snapshot) -> bool:
-    """Requests fail, but this console has missed the answers of the nodes that would show where."""
+    """Whether requests fail, but this console has missed the answers of the nodes that would show where."""
     is_symptom = finding.code in ("requests-failing", "address-failing")
     return is_symptom and is_console_impaired(snapshot) and get_evidence(finding, snapshot).is_empty
 
 
 def _is_planned_work(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot, attempts: Attempts) -> bool:
-    """An operator has stopped the node. A move of the address because of a fault is a part of its repair.
+    """Whether an operator has stopped the suspected nodes, and the finding is not critical.
 
-    A new console may not know the run that has moved it, but sees that the service was not stopped.
+    A move of the address because of a fault is no such stop, but a part of its repair. A new console may not know the
+    run that has moved it, but sees that the service was not stopped.
     """
     faulty = {hold.target for hold in snapshot.holds if hold.fault and snapshot.find_balancer(hold.target)}
     running = {node.name for node in snapshot.nodes if node.service_state is not ServiceState.STOPPED}
@@ -129,7 +133,10 @@ def _is_planned_work(finding: Finding, suspects: tuple[str, ...], snapshot: Snap
 
 
 def _can_help_now(candidate: PossibleStep, finding: Finding, snapshot: Snapshot, attempts: Attempts) -> bool:
-    """A new process would meet the same shortage as the old one."""
+    """Whether an action can help without a correction first.
+
+    A new process would meet the same shortage as the old one.
+    """
     if candidate.needs_correction or is_used_up(candidate, snapshot, attempts):
         return False
     return candidate.action in DETOUR_ACTIONS or not find_shortage(get_evidence(finding, snapshot), (candidate.target,))
@@ -150,7 +157,10 @@ def is_used_up(step: PossibleStep, snapshot: Snapshot, attempts: Attempts) -> bo
 def _put_correction_first(
     candidate: PossibleStep, common: Correction, finding: Finding, snapshot: Snapshot, attempts: Attempts
 ) -> PossibleStep:
-    """A required action follows the correction of its own node, and any other the `common` one of all suspects."""
+    """Return the candidate with the correction that must precede it.
+
+    A required action follows the correction of its own node, and any other the `common` one of all suspects.
+    """
     name = candidate.target
     attempt = attempts.find_used_up(candidate.action, name)
     candidate = replace(candidate, outlook="", obstacle=attempt.describe_failure() if attempt else "")
@@ -164,7 +174,10 @@ def _put_correction_first(
 
 
 def _describe_return_of_hosts(finding: Finding, own: NextStep, snapshot: Snapshot) -> Correction | None:
-    """None if the fault is not the loss of hosts, or if the members that are left may only be frozen."""
+    """Return the instruction to bring lost hosts back.
+
+    None if the fault is not the loss of hosts, or if the members that are left may only be frozen.
+    """
     if own == suggest_ending_freezes(finding, snapshot):
         return None
     if own.runbook == "recover-majority" and (lost := list_lost_voters(snapshot)):

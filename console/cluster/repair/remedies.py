@@ -18,11 +18,14 @@ from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.cluster.snapshot.services import is_shut_down
 
 DRASTIC_ORDER = ("ready", "set-weight", "move-address", "start", "release-backup-lock", "restart", "add-server")
-"""The least drastic first. A server that a load balancer lacks may have been removed on purpose."""
+"""The actions, the least drastic first. A server that a load balancer lacks may have been removed on purpose."""
 
 
 def list_remedies(outage: Outage, snapshot: Snapshot) -> list[PossibleStep]:
-    """The least drastic first. Nodes that an operator holds come later, and those that had a fault come last."""
+    """Return the steps that may end the outage, the least drastic first.
+
+    Nodes that an operator holds come later, and those that had a fault come last.
+    """
     steps = [*_list_for_members(outage, snapshot), *_list_for_balancers(outage, snapshot)]
     unrepaired = list_unrepaired_servers(snapshot)
     server_steps = [
@@ -62,7 +65,10 @@ def _list_for_balancers(outage: Outage, snapshot: Snapshot) -> Iterator[Possible
 
 
 def _list_needed_servers(outage: Outage, snapshot: Snapshot) -> list[AppServer]:
-    """Those of a backend without a working server, the one in most of these first; then those in no backend."""
+    """Return the servers of the backends without a working one, and then those in no backend.
+
+    The server that is in most of these backends comes first.
+    """
     empty = outage.list_lacking("servers")
 
     def count_empty_backends(server: AppServer) -> int:
@@ -91,7 +97,10 @@ def _list_for_server(server: AppServer, snapshot: Snapshot) -> Iterator[Possible
 
 
 def _can_reach_host(step: PossibleStep, snapshot: Snapshot) -> bool:
-    """A start may switch on a virtual machine. A service in a restart loop would not stay up."""
+    """Whether the host of its target allows this step.
+
+    A start may switch on a virtual machine. A service in a restart loop would not stay up.
+    """
     node = snapshot.find_node(step.target)
     if node is None or step.action not in ("start", "restart", "move-address"):
         return True

@@ -37,14 +37,14 @@ def list_suspects(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def _list_servers_in_backends(snapshot: Snapshot) -> tuple[str, ...]:
-    """The repair of any other server would not reach clients."""
+    """Return the servers of the load balancers that have clients. The repair of any other would not reach clients."""
     active = _list_active_balancers(snapshot)
     used = [server for server in snapshot.app_servers if any(entry.balancer in active for entry in server.entries)]
     return tuple(server.name for server in used or snapshot.app_servers)
 
 
 def _refuses_by_itself(name: str, snapshot: Snapshot) -> bool:
-    """Most answers of this load balancer are refusals that no server has sent, as with a rate limit."""
+    """Whether most answers of this load balancer are refusals that no server has sent, as with a rate limit."""
     balancer = snapshot.find_balancer(name)
     sent = add_up([route.traffic for route in balancer.facts.frontends if route.traffic] if balancer else [])
     entries = (entry for server in snapshot.app_servers for entry in server.entries if entry.balancer == name)
@@ -66,7 +66,9 @@ def list_silent_roles(name: str, snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def _list_for_backend(finding: Finding, snapshot: Snapshot) -> tuple[str, ...]:
-    """The load balancer if its servers work through another one, or if the errors are not theirs.
+    """Return the suspects of a finding on a backend: its servers, or its load balancer.
+
+    It is the load balancer if its servers work through another one, or if the errors are not theirs.
 
     A full queue gives errors of the load balancer too, but its cause is that the servers are slow. Nor do its
     errors explain slow answers: they may be left from the seconds in which it had no server.

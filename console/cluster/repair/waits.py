@@ -16,7 +16,7 @@ from console.cluster.replication.elections import is_electing
 from console.cluster.snapshot import Finding, Health, Snapshot, SuccessState
 
 START_TIME = timedelta(seconds=30)
-"""A program may need this long to warm up."""
+"""How long a program may need to warm up."""
 
 
 def describe_wait(
@@ -50,7 +50,7 @@ def describe_wait(
 
 
 def _are_starting(finding: Finding, suspects: Sequence[str], snapshot: Snapshot) -> bool:
-    """They have just been started, do not pass their checks yet, and nothing else explains that."""
+    """Whether the suspects have just been started, do not pass their checks yet, and nothing else explains that."""
     evidence = get_evidence(finding, snapshot)
     started = {name for name, at in evidence.start_times if snapshot.at - at < START_TIME}
     if not started.issuperset(suspects) or evidence.facts or any(q.count and not q.is_routine for q in evidence.quotes):
@@ -60,7 +60,7 @@ def _are_starting(finding: Finding, suspects: Sequence[str], snapshot: Snapshot)
 
 
 def _is_returning(name: str, snapshot: Snapshot, attempts: Attempts) -> bool:
-    """A load balancer needs several checks before it uses a repaired server."""
+    """Whether a server has just recovered, and is still down for a load balancer, which needs several checks."""
     server = snapshot.find_app_server(name)
     is_out_by_check = server is not None and any(entry.check is Health.DOWN for entry in server.entries)
     return is_out_by_check and name in attempts.recovered_nodes
@@ -73,7 +73,10 @@ def _can_elect_again(snapshot: Snapshot, attempts: Attempts) -> bool:
 
 
 def _may_follow_election(suspects: Sequence[str], snapshot: Snapshot) -> bool:
-    """Around an election, the errors of all servers can be without a cause in single snapshots."""
+    """Whether a fault of several servers may come from an election that runs or has just ended.
+
+    Around an election, the errors of all servers can be without a cause in single snapshots.
+    """
     primary = snapshot.replica_set.primary
     is_recent = primary and primary.election_at and abs(snapshot.at - primary.election_at) < RECONNECTION_TIME
     is_shared = len(suspects) > 1 and all(map(snapshot.find_app_server, suspects))
@@ -81,6 +84,9 @@ def _may_follow_election(suspects: Sequence[str], snapshot: Snapshot) -> bool:
 
 
 def _has_detour_worked(attempt: Attempt, finding: Finding, snapshot: Snapshot) -> bool:
-    """It cannot repair its target, so it has had its whole effect when clients succeed."""
+    """Whether a way around the fault has made clients succeed.
+
+    It cannot repair its target, so that is its whole effect.
+    """
     do_clients_succeed = snapshot.availability.requests.result is SuccessState.YES
     return attempt.action in DETOUR_ACTIONS and attempt.target == finding.subject and do_clients_succeed

@@ -9,7 +9,10 @@ from console.cluster.snapshot.evidence import Evidence
 
 
 def list_working_parts(hosts: tuple[str, ...], evidence: Evidence, snapshot: Snapshot) -> Iterator[str]:
-    """Nothing unless all these hosts are servers, and no host has measured a cause."""
+    """Yield the parts that are seen to work.
+
+    There are none unless all these hosts are servers, and no host has measured a cause.
+    """
     nodes = list(filter(None, map(snapshot.find_node, hosts)))
     if not nodes or not all(map(snapshot.find_app_server, hosts)) or any(fact.nodes for fact in evidence.facts):
         return

@@ -9,7 +9,10 @@ from console.cluster.snapshot.database_access import ConnectionString, DatabaseA
 from console.cluster.snapshot.inspection import Inspection
 
 MAX_SHOWN_AGE_S = 150.0
-"""The servers are asked only on demand, so an older fault may have been repaired."""
+"""The age up to which the servers' answers are shown.
+
+They are asked only on demand, so an older fault may have been repaired.
+"""
 MAX_NAMED_SERVERS = 4
 
 
@@ -37,18 +40,18 @@ def find_recent_access(snapshot: Snapshot) -> tuple[DatabaseAccess, ...]:
 
 
 def list_servers_with_clients(snapshot: Snapshot) -> set[str]:
-    """A drained server counts, because it still gets its sticky clients."""
+    """Return the servers that may have clients. A drained server counts, because it still gets its sticky clients."""
     pooled = (server for server in snapshot.app_servers if server.entries or not snapshot.balancers)
     return {s.name for s in pooled if s.health is not Health.DOWN and s.admin_states != {Admin.MAINT}}
 
 
 def list_visible_members(replica_set: ReplicaSet) -> list[Member]:
-    """Drivers connect to every member that is not hidden."""
+    """Return the members that are not hidden. Drivers connect to all of them."""
     return [member for member in replica_set.members if member.configured and not member.hidden]
 
 
 def describe_broken_path(access: DatabaseAccess, address: str) -> str:
-    """Completes "app1 …"; empty if the path works, or was not tested."""
+    """Return the words that complete "app1 …" for a broken path; empty if it works, or was not tested."""
     path = access.find_path(address)
     if path is None or not path.is_broken:
         return ""
@@ -59,14 +62,17 @@ def describe_broken_path(access: DatabaseAccess, address: str) -> str:
 
 
 def list_broken_paths(access: DatabaseAccess, replica_set: ReplicaSet) -> list[str]:
-    """Those to the members and to the hosts of the connection string."""
+    """Describe the broken paths of a server to the members, and to the hosts of its connection strings."""
     addresses = [member.address for member in list_visible_members(replica_set)]
     addresses += [address for string in list_own_strings(access, replica_set) for address in string.addresses]
     return list(dict.fromkeys(filter(None, (describe_broken_path(access, address) for address in addresses))))
 
 
 def list_own_strings(access: DatabaseAccess, replica_set: ReplicaSet) -> list[ConnectionString]:
-    """If some strings name a member, the others are for another database."""
+    """Return the connection strings for this replica set.
+
+    If some name a member, the others are for another database.
+    """
     return [string for string in access.strings if names_member(access, string, replica_set)] or list(access.strings)
 
 
@@ -105,7 +111,7 @@ def describe_missing_access(access: DatabaseAccess, replica_set: ReplicaSet) -> 
 
 
 def group_by_fault(faults: Iterable[tuple[str, str]]) -> dict[str, list[str]]:
-    """From (server, fault), the servers of each fault that is not empty."""
+    """Return the servers of each fault that is not empty, from pairs of server and fault."""
     servers_by_fault: dict[str, list[str]] = {}
     for server, fault in dict.fromkeys(faults):
         if fault:

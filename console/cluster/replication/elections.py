@@ -8,7 +8,7 @@ from console.cluster.snapshot.replica_set import INSTABILITY_WINDOW_S
 ELECTION_DURATION_S = 2.0
 """How long an election takes after its timeout."""
 MAX_STEP_DOWN_RUN_S = 15.0
-"""A step-down first prepares the sync sources, and waits for a secondary to catch up."""
+"""The longest that a step-down runs. It first prepares the sync sources, and waits for a secondary to catch up."""
 
 
 def explain_blocked_election(replica_set: ReplicaSet) -> str:
@@ -27,7 +27,7 @@ def list_needed_locked_voters(replica_set: ReplicaSet) -> list[str]:
 
 
 def is_electing(snapshot: Snapshot) -> bool:
-    """There is no Primary, but an election can succeed and is not overdue; drivers hold writes meanwhile."""
+    """Whether there is no Primary, but an election can succeed and is not overdue; drivers hold writes meanwhile."""
     replica_set = snapshot.replica_set
     elapsed_s = measure_time_without_primary_s(snapshot)
     is_due = elapsed_s is not None and elapsed_s <= replica_set.election_timeout_s + 2 * ELECTION_DURATION_S
@@ -35,7 +35,10 @@ def is_electing(snapshot: Snapshot) -> bool:
 
 
 def measure_time_without_primary_s(snapshot: Snapshot) -> float | None:
-    """A console that has not seen the last Primary counts from the last write; None if that is unknown too."""
+    """Return how long there has been no Primary; None if that is unknown.
+
+    A console that has not seen the last Primary counts from the last write.
+    """
     replica_set = snapshot.replica_set
     if replica_set.no_primary_s is None and (written_at := replica_set.facts.last_acknowledged_at):
         return (snapshot.at - written_at).total_seconds()
@@ -43,7 +46,10 @@ def measure_time_without_primary_s(snapshot: Snapshot) -> float | None:
 
 
 def is_switching_primary(snapshot: Snapshot) -> bool:
-    """There is no Primary for a moment because it is handing over; a console that has just started asks the lease."""
+    """Whether there is no Primary for a moment because it is handing over.
+
+    A console that has just started reads that from the last shared change.
+    """
     replica_set = snapshot.replica_set
     if not _can_elect(replica_set):
         return False

@@ -5,10 +5,10 @@ from collections.abc import Iterable
 from console.cluster.snapshot import Member
 
 WINDOW_SAFETY_FACTOR = 2.0
-"""An oplog must cover this many times the needed time, because writes may become faster."""
+"""How many times the needed time an oplog must cover, because writes may become faster."""
 
 MIN_WINDOW_S = 3600.0
-"""A shorter oplog is a finding, and a warning in every plan that stops a member."""
+"""The time that an oplog should cover. A shorter one is a finding, and a warning in every plan that stops a member."""
 
 
 def get_full_oplog_window_s(member: Member) -> float | None:

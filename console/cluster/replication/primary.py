@@ -6,7 +6,7 @@ from console.cluster.snapshot import Health, ReplicaSet
 
 
 def describe_available_votes(replica_set: ReplicaSet) -> str:
-    """`1 of 3 votes is up`."""
+    """Return a text such as `1 of 3 votes is up`."""
     up = replica_set.voters_up
     return f"{up} of {replica_set.votes} votes {inflect(up, 'is', 'are')} up"
 

@@ -33,27 +33,30 @@ class Quorum(Immutable, kw_only=True):
     """Members that may still be lost before writes stop."""
     has_primary: bool = field(name="writable")
     are_votes_known: bool = field(name="votes_known", default=True)
-    """False if votes are missing only because their members could not be read."""
+    """Whether the count of votes is certain; False if votes are missing only because members could not be read."""
     write_concern_margin: int | None = field(name="default_spare", default=None)
     """Members that the default write concern can do without; negative if it is not met, None if it is unknown."""
     write_concern_description: str = field(name="default_description", default="")
     """What the default write concern needs, and what is available."""
     can_acknowledge_writes: bool | None = field(name="default_acknowledged", default=None)
-    """The Primary can get default writes acknowledged now; None without one, or if that depends on unread members."""
+    """Whether the Primary can get default writes acknowledged now.
+
+    None without a Primary, or if that depends on unread members.
+    """
 
     @property
     def can_write(self) -> bool:
-        """A Primary can be elected, and both majority writes and default writes can be acknowledged."""
+        """Whether a Primary can be elected, and both majority writes and default writes can be acknowledged."""
         return self.is_majority_met and self.is_write_concern_met
 
     @property
     def is_write_concern_met(self) -> bool:
-        """Enough members are up for the default write concern, or it is unknown."""
+        """Whether enough members are up for the default write concern, or it is unknown."""
         return self.write_concern_margin is None or self.write_concern_margin >= 0
 
     @property
     def is_majority_met(self) -> bool:
-        """A Primary can be elected, and a majority write can be acknowledged."""
+        """Whether a Primary can be elected, and a majority write can be acknowledged."""
         return (
             self.votes_up >= self.majority and self.data_voters_up >= self.write_majority and self.electable_count > 0
         )

@@ -8,12 +8,12 @@ from console.base.values.text import join_names
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, MemberState, PeerView, ReplicaSet
 
 STARTUP_GRACE_HEARTBEATS = 5
-"""After a start, a member may be reported as down until this many heartbeats have passed."""
+"""The number of heartbeats after its start for which a member may still be reported as down."""
 
 
 @cache_by_identity
 def find_broken_links(replica_set: ReplicaSet) -> frozenset[tuple[str, str]]:
-    """(member, member that it cannot connect to), by name; both answer this console."""
+    """Return the pairs of a member and a member that it cannot connect to, by name. Both answer this console."""
     running = {member.name: member for member in replica_set.members if member.up}
     return frozenset(
         (peer, name)
@@ -50,12 +50,12 @@ def list_unreachable_peers(replica_set: ReplicaSet, member: Member) -> list[str]
 
 
 def is_seen_up(part: AppServer | Balancer | Member) -> bool:
-    """It has answered this console recently."""
+    """Whether a node has answered this console recently."""
     return part.health is Health.UP and is_fresh(part.age_s)
 
 
 def is_unreachable_by_all(member: Member) -> bool:
-    """It answers neither this console nor any member that answers: it cannot be Primary for them."""
+    """Whether a member answers neither this console nor any member that answers. It cannot be Primary for them."""
     views = [view for _, view in member.seen_by]
     return member.health is not Health.UP and bool(views) and all(view.health is Health.DOWN for view in views)
 
@@ -80,7 +80,7 @@ def describe_network_partition(replica_set: ReplicaSet) -> str:
 
 
 def can_reach_voters(replica_set: ReplicaSet, candidate: Member) -> bool:
-    """No broken link keeps this member from getting a majority of the votes."""
+    """Whether no broken link keeps this member from getting a majority of the votes."""
     broken = find_broken_links(replica_set)
     if not broken:
         return True
@@ -112,7 +112,7 @@ def list_members_receiving_writes(replica_set: ReplicaSet, primary: Member | Non
 
 
 def is_applying_writes(member: Member) -> bool:
-    """It applies new writes without a delay, whether it has a vote or not."""
+    """Whether a member applies new writes without a delay, whether it has a vote or not."""
     return (
         member.health is Health.UP
         and member.state in (MemberState.PRIMARY, MemberState.SECONDARY)
@@ -123,9 +123,10 @@ def is_applying_writes(member: Member) -> bool:
 
 
 def _is_confirmed(failure: PeerView, reverse: PeerView | None, heartbeat_s: float) -> bool:
-    """A failed heartbeat may be older than the start or the return of its target, so the target's view decides.
+    """Whether the target of a failed heartbeat confirms that the link is broken.
 
-    Either its own heartbeats fail too, or they have succeeded for some time and still arrive.
+    A failed heartbeat may be older than the start or the return of its target, so the target's view decides. Either its
+    own heartbeats fail too, or they have succeeded for some time and still arrive.
     """
     if reverse is None:
         return False

@@ -14,13 +14,13 @@ from console.cluster.replication.reachability import (
 from console.cluster.snapshot import Member, MemberState, ReplicaSet, Snapshot
 
 MAX_CAUGHT_UP_LAG_S = 10.0
-"""A member further behind the Primary than this does not count as caught up."""
+"""The largest lag with which a member counts as caught up."""
 MAX_TRANSIENT_LAG_S = 30.0
-"""A lag up to this may be gone at the next read: members of an idle set report new writes only every 10 s."""
+"""The largest lag that may be gone at the next read. Members of an idle set report new writes only every 10 s."""
 NEGLIGIBLE_LAG_S = 2.0
-"""A member with all writes may show this lag: optimes are whole seconds, and a new sync source takes one."""
+"""The lag that a member with all writes may show. Optimes are whole seconds, and a new sync source takes one."""
 MAX_HEARTBEAT_AGE_S = 4.0
-"""A member without a heartbeat for longer does not answer, although its peers may report it healthy for 10 s."""
+"""The time without a heartbeat after which a member does not answer. Its peers may report it healthy for 10 s."""
 
 
 class Criterion(Immutable):
@@ -90,12 +90,12 @@ def find_preferred_member(replica_set: ReplicaSet) -> Member | None:
 
 
 def can_become_primary(member: Member) -> bool:
-    """It can become Primary, and has the newest writes."""
+    """Whether a member can become Primary, and has the newest writes."""
     return member.electable and is_caught_up(member)
 
 
 def is_caught_up(member: Member) -> bool:
-    """It is no more than MAX_CAUGHT_UP_LAG_S behind the Primary, beside a configured delay."""
+    """Whether a member is no more than MAX_CAUGHT_UP_LAG_S behind the Primary, beside a configured delay."""
     is_primary = member.writable or member.state is MemberState.PRIMARY
     return is_primary or (member.lag_s is not None and member.lag_s <= MAX_CAUGHT_UP_LAG_S + member.delay_s)
 
@@ -151,7 +151,7 @@ def _choose_successor(eligible: list[Member]) -> Member | None:
 
 
 def _is_ready(member: Member) -> bool:
-    """It can vote, and its data is up to date."""
+    """Whether a member can vote, and its data is up to date."""
     return member.up and is_fresh(member.age_s) and (member.arbiter or is_caught_up(member))
 
 

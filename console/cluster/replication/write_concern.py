@@ -17,11 +17,14 @@ from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
 from console.cluster.views import MemberConfig
 
 SET_WRITE_CONCERN_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
-"""Makes the default explicit, so that it no longer depends on the configuration."""
+"""The command that makes the default explicit, so that it no longer depends on the configuration."""
 LOWER_WRITE_CONCERN_COMMAND = (
     'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
 )
-"""Without a write concern of its own, the command would wait for the old default."""
+"""The command that lowers the default to a majority.
+
+Without a write concern of its own, the command would wait for the old default.
+"""
 SET_ONE_COPY_COMMAND = "db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: 1}})"
 IMPLICIT_DEFAULT_MIN_VERSION = 5
 """The first major version that derives it from the configuration."""
@@ -69,7 +72,10 @@ def describe_blocking_locks(replica_set: ReplicaSet) -> str:
 
 
 def describe_blocking_losses(replica_set: ReplicaSet) -> str:
-    """The same for members that cannot copy new writes. The Primary answers reads, so the lease seems available."""
+    """Return the lost members for which majority writes wait; empty if there are none.
+
+    The Primary still answers reads, so the lease seems available.
+    """
     voters = [member for member in replica_set.members if member.configured and member.voting and member.data_bearing]
     lost = [member.name for member in voters if not _may_copy_at_once(member)]
     if replica_set.primary and lost and len(voters) - len(lost) < min(replica_set.majority, len(voters)):
@@ -78,7 +84,10 @@ def describe_blocking_losses(replica_set: ReplicaSet) -> str:
 
 
 def _may_copy_at_once(member: Member) -> bool:
-    """False for one that is down, also before its peers have noticed that."""
+    """Whether a member may copy new writes at once.
+
+    One that is down cannot, also before its peers have noticed that.
+    """
     assumed = _assume_working(member)
     if member.health is Health.DOWN or assumed.health is not Health.UP:
         return False
@@ -86,7 +95,10 @@ def _may_copy_at_once(member: Member) -> bool:
 
 
 def needs_forced_reconfiguration(replica_set: ReplicaSet) -> bool:
-    """Whether there is a Primary that accepts no other: it was elected with an arbiter, after the loss of a member."""
+    """Whether the Primary accepts only a forced reconfiguration.
+
+    It was elected with an arbiter, after the loss of a member.
+    """
     return replica_set.facts.is_config_uncommitted and bool(describe_blocking_losses(replica_set))
 
 
@@ -101,7 +113,7 @@ def explain_unmet_concern(replica_set: ReplicaSet) -> str:
 
 
 def is_concern_unmet_for_unread_primary(replica_set: ReplicaSet) -> bool:
-    """The members report a Primary that this console cannot read, and too few are left to acknowledge its writes."""
+    """Whether the members report a Primary that this console cannot read, and too few can acknowledge writes."""
     unread = {member.address for member in replica_set.members if member.health is Health.UNKNOWN}
     is_reported = any(member.up and member.believes_primary in unread for member in replica_set.members)
     return is_reported and replica_set.primary is None and bool(_explain_best_case(replica_set, None))
@@ -119,7 +131,10 @@ def _explain_best_case(replica_set: ReplicaSet, primary: Member | None) -> str:
 
 
 def derive_implicit_write_concern(members: Iterable[Member | MemberConfig]) -> str:
-    """`w: "majority"`, or `w: 1` where arbiters could elect a Primary that no majority of the data can follow."""
+    """Return the default write concern that MongoDB derives from these members.
+
+    It is `w: "majority"`, or `w: 1` where arbiters could elect a Primary that no majority of the data can follow.
+    """
     return "w: 1" if _derive_implicit_w(members) == 1 else 'w: "majority"'
 
 
@@ -138,7 +153,7 @@ def find_write_concern_change(
 
 
 def _predates_implicit_default(replica_set: ReplicaSet) -> bool:
-    """Every member runs a version that has no implicit default of that kind, by its feature compatibility."""
+    """Whether every member runs a version without the implicit default, by its feature compatibility."""
     versions = [m.compatibility or m.version for m in replica_set.members if m.compatibility or m.version]
     majors = [parse_digits(version.partition(".")[0]) for version in versions]
     return bool(majors) and all(major is not None and major < IMPLICIT_DEFAULT_MIN_VERSION for major in majors)
@@ -151,7 +166,10 @@ def _derive_implicit_w(members: Iterable[Member | MemberConfig]) -> int | str:
 
 
 def _measure_tag(mode: str, tag: str, needed: int, copies: Sequence[Member]) -> WriteConcernMargin:
-    """The worst losses are those of the values with the fewest members."""
+    """Return the margin of a custom mode for one tag.
+
+    The worst losses are those of the values with the fewest members.
+    """
     sizes = sorted(Counter(value for member in copies for name, value in member.tags if name == tag).values())
     fatal_losses = sum(sizes[: max(0, len(sizes) - needed + 1)])
     requirement = f"{pluralize(needed, 'value')} of the tag {tag}"

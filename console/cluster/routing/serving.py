@@ -90,7 +90,7 @@ def find_unusual_weights(snapshot: Snapshot) -> set[str]:
 
 
 def format_weight(server: AppServer) -> str:
-    """`100`; `50-100` if it differs between backends."""
+    """Return the weight of a server, such as `100`, or `50-100` if it differs between backends."""
     weights = {entry.weight for entry in server.known_pool_entries}
     return "-".join(map(str, sorted({min(weights), max(weights)}))) if weights else "-"
 
@@ -109,7 +109,10 @@ def _group_by_backend(servers: tuple[AppServer, ...]) -> dict[BackendKey, list[S
 
 
 def _is_dormant(entries: Iterable[ServerEntry]) -> bool:
-    """A backend of something else that is off, such as certbot's; if clients do use it, its counters show errors."""
+    """Whether a backend belongs to something else that is off, such as certbot.
+
+    If clients do use it, its counters show errors.
+    """
     return all(server.reason == UNLISTED_REASON and entry.check is Health.DOWN for server, entry in entries)
 
 

@@ -8,7 +8,7 @@ from console.cluster.snapshot import Admin, Health, ProbeFailure, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
 
 MAX_HANDOVER_DURATION_S = 1.0
-"""During an orderly move, an address has no holder or two for less than this time."""
+"""The longest time for which an address has no holder, or two, during an orderly move."""
 
 
 class VirtualAddress(Immutable):
@@ -23,7 +23,7 @@ class VirtualAddress(Immutable):
 
     @property
     def are_hosts_read_since_change(self) -> bool:
-        """The hosts were read after the last change on any of them, so their states existed at the same time."""
+        """Whether all hosts were read after the last change on any, so that their states existed at one time."""
         known = [host for host in self.hosts if host.is_known]
         oldest_s = max((host.age_s or 0.0 for host in known), default=0.0)
         return all(
@@ -46,7 +46,7 @@ def find_failover_status(snapshot: Snapshot, name: str) -> FailoverStatus | None
 
 
 def list_virtual_addresses(snapshot: Snapshot, node: str = "") -> list[VirtualAddress]:
-    """All of them, or those of one node. A host that was never read may share any."""
+    """Return all virtual addresses, or those of one node. A host that was never read may share any."""
     hosts = [balancer.failover for balancer in snapshot.balancers if balancer.failover]
     return [
         VirtualAddress(address, tuple(host for host in hosts if address in host.addresses or not host.addresses))
@@ -55,7 +55,10 @@ def list_virtual_addresses(snapshot: Snapshot, node: str = "") -> list[VirtualAd
 
 
 def list_lost_addresses(snapshot: Snapshot) -> list[VirtualAddress]:
-    """Those that no host has; not one that is probably a mistake in the cluster file, or on a host that is not read."""
+    """Return the virtual addresses that no host has.
+
+    One that is probably a mistake in the cluster file, or on a host that is not read, is left out.
+    """
 
     def is_lost(shared: VirtualAddress) -> bool:
         if not shared.is_on_no_listed_host or is_held_elsewhere(shared, snapshot):
@@ -86,7 +89,7 @@ def is_held_elsewhere(shared: VirtualAddress, snapshot: Snapshot) -> bool:
 
 
 def is_served_elsewhere(snapshot: Snapshot) -> bool:
-    """The clients of all virtual addresses reach a load balancer that this console does not read."""
+    """Whether the clients of all virtual addresses reach a load balancer that this console does not read."""
     addresses = list_virtual_addresses(snapshot)
     return bool(addresses) and all(is_held_elsewhere(shared, snapshot) for shared in addresses)
 
@@ -100,7 +103,7 @@ def list_holders_with_balancer_down(snapshot: Snapshot) -> list[FailoverStatus]:
 
 
 def is_balancer_out_of_vip_rotation(snapshot: Snapshot, name: str) -> bool:
-    """No client of a virtual address reaches this load balancer."""
+    """Whether no client of a virtual address reaches this load balancer."""
     failover = find_failover_status(snapshot, name)
     return failover is not None and failover.is_stopped_and_disabled
 
@@ -122,19 +125,22 @@ def is_silent_unlike_peers(snapshot: Snapshot, name: str) -> bool:
 
 
 def suggest_ending_silence(balancer: str) -> str:
-    """For a load balancer that gives no answer at its own address, while a peer answers at its own."""
+    """Return what to do about a load balancer that is silent at its own address, while a peer answers at its own."""
     return f"if {balancer} hangs, run `restart {balancer}`; otherwise let this console through its firewall"
 
 
 def do_servers_fail_partly(snapshot: Snapshot, balancer: str) -> bool:
-    """They answer some of its requests, and fail others. That may depend on the load, which a standby does not have."""
+    """Whether the servers answer some of its requests, and fail others.
+
+    That may depend on the load, which a standby does not have.
+    """
     entries = (entry for server in snapshot.app_servers for entry in server.entries if entry.balancer == balancer)
     counted = [entry.traffic for entry in entries if entry.serving and entry.traffic]
     return any(traffic.failed for traffic in counted) and any(traffic.succeeded for traffic in counted)
 
 
 def is_faulty_standby(snapshot: Snapshot, name: str) -> bool:
-    """It would fail clients, but has none, because a peer that works holds the addresses."""
+    """Whether a load balancer would fail clients, but has none, because a peer that works holds the addresses."""
     failover = find_failover_status(snapshot, name)
     if failover is None or not failover.is_known or failover.held_addresses:
         return False
@@ -145,7 +151,7 @@ def is_faulty_standby(snapshot: Snapshot, name: str) -> bool:
 
 
 def list_peers_of_cut_off_balancer(snapshot: Snapshot, name: str) -> list[str]:
-    """If all its checks of servers fail: the load balancers through which these backends work."""
+    """Return the peers through which a load balancer's backends work, if all its own checks of servers fail."""
     counts = count_serving_by_backend(snapshot)
     backends = [backend for balancer, backend in counts if balancer == name]
     if any(counts[name, backend] for backend in backends):
@@ -162,7 +168,7 @@ def list_peers_of_cut_off_balancer(snapshot: Snapshot, name: str) -> list[str]:
 
 
 def list_rivals(snapshot: Snapshot, holder: FailoverStatus) -> list[FailoverStatus]:
-    """The hosts from which it would not take its addresses back by itself."""
+    """Return the hosts from which a holder would not take its addresses back by itself."""
     rivals = {}
     for shared in list_virtual_addresses(snapshot, holder.node):
         own = holder.find_router(shared.address) if holder.node in shared.holders else None

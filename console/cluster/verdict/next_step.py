@@ -38,7 +38,10 @@ def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
 
 
 def _suggest_ending_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep:
-    """An unfinished run would refuse the step. It is named by its target, because there may be several."""
+    """Suggest ending the unfinished run that would refuse the step.
+
+    The run is named by its target, because there may be several.
+    """
     first = f"{step.repair.instruction}, then " if step.repair and step.repair.instruction else ""
     label = f"{first}{RECOVERY_STEP.label} on {step.target}"
     if not first and _must_close_run(step, finding, snapshot):
@@ -47,7 +50,10 @@ def _suggest_ending_run(step: NextStep, finding: Finding, snapshot: Snapshot) ->
 
 
 def _must_close_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> bool:
-    """Its recovery needs a load balancer's answer or the lease, or its resume would take out a node that is needed."""
+    """Whether the unfinished run can only be closed.
+
+    Its recovery needs a load balancer's answer or the lease, or its resume would take out a node that is needed.
+    """
     if finding.code in UNREAD_BALANCER_CODES or (
         snapshot.find_member(step.target) and not snapshot.replica_set.primary
     ):
@@ -59,7 +65,10 @@ def _must_close_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> boo
 
 
 def _present_repair(repair: Repair) -> NextStep:
-    """After an instruction, the step opens the plan that follows it, or else the errors of the hosts."""
+    """Return a planned repair as a next step.
+
+    After an instruction, the step opens the plan that follows it, or else the errors of the hosts.
+    """
     command = f"{repair.action} {repair.target}" if repair.action else repair.runbook
     return NextStep(
         label=", then ".join(filter(None, (repair.instruction, command + repair.remark))),

@@ -23,7 +23,7 @@ DOMAIN_FAILURE_DESCRIPTIONS = {
     (False, True): "service stops",
     (False, False): "service and writes stop",
 }
-"""By whether service and writes may continue after the loss."""
+"""What a loss means, by whether service and writes may continue after it."""
 
 
 class FailureDomain(Immutable, kw_only=True):
@@ -34,11 +34,11 @@ class FailureDomain(Immutable, kw_only=True):
     app_servers: tuple[str, ...] = ()
     members: tuple[str, ...] = ()
     service_survives: bool | None = None
-    """Clients are still served; None if they are not served now, or if that is unknown."""
+    """Whether clients are still served; None if they are not served now, or if that is unknown."""
     writes_survive: bool | None = None
-    """Writes still work; None if they do not work now, or if that is unknown."""
+    """Whether writes still work; None if they do not work now, or if that is unknown."""
     is_loss_tolerated: bool | None = None
-    """As in its row of "if it fails now"; None if that is unknown."""
+    """Whether the site survives the loss, as in its row of "if it fails now"; None if that is unknown."""
     remainder: str = ""
     """The servers and votes that would be left."""
     summary: str = ""

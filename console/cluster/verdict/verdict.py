@@ -67,7 +67,7 @@ class Verdict(Immutable):
     condition: Condition
     message: str
     has_informative_message: bool = True
-    """False if the reason only says that all nodes are up."""
+    """Whether the message says more than that all nodes are up."""
     switch_label: str = ""
     """What people read instead of NO PRIMARY during an orderly handover: `SWITCHING PRIMARY (ann, step-down)`."""
 
@@ -77,11 +77,14 @@ class Verdict(Immutable):
 
     @property
     def is_reading(self) -> bool:
-        """The first read has not ended yet."""
+        """Whether the first read has not ended yet."""
         return self.condition is Condition.READING
 
     def outlasts(self, newer: Verdict, age: timedelta) -> bool:
-        """Whether a screen keeps it: at the end of an outage, the rates mix its errors with the first successes."""
+        """Whether a screen keeps this verdict instead of a newer one.
+
+        At the end of an outage, the rates mix its errors with the first successes.
+        """
         is_ending = self.condition is Condition.NOT_SERVING and newer.condition is Condition.CRITICAL
         return is_ending and 0 < age.total_seconds() < RATE_WINDOW_S
 
@@ -166,7 +169,7 @@ def _judge_without_servers(snapshot: Snapshot) -> Condition:
 
 
 def _judge_without_findings(snapshot: Snapshot) -> Verdict:
-    """Healthy only if everything that must serve has been read, and serves."""
+    """Return the verdict without a finding: healthy only if everything that must serve has been read, and serves."""
     servers = snapshot.app_servers
     replica_set = snapshot.replica_set
     out = [server for server in servers if server.admin_states - {Admin.READY}]
