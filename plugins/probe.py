@@ -188,7 +188,10 @@ class URLProbe:
         return HOST_FIX if verify_code == IP_ADDRESS_MISMATCH_CODE else ""
 
     def _hide_secrets(self, text: str) -> str:
-        """A text without a secret stays the same object, because a Reason has a code."""
+        """Return the text with its secrets masked.
+
+        One without any stays the same object, because a Reason has a code.
+        """
         return mask_secrets(text, [secret for secret in self._secrets if secret in text])
 
     def _find_problem(self, response: Response) -> tuple[str, bool]:
@@ -211,7 +214,7 @@ class URLProbe:
 
 
 def _collect_headers(settings: URLProbe.Settings) -> dict[str, str]:
-    """Raises ValueError, without repeating a value."""
+    """Return the plain and the secret headers of a probe. Raises ValueError for an invalid one, without its value."""
     host = urlsplit(settings.url).hostname
     if settings.secret_headers and settings.scheme == "http" and host not in LOOPBACK_HOSTS:
         raise ValueError(f"secret_headers are sent over https only; got http://{host}")
@@ -230,21 +233,24 @@ def _collect_headers(settings: URLProbe.Settings) -> dict[str, str]:
 
 
 def _is_static_file(response: Response) -> bool:
-    """Web servers send these headers for a file. An application rarely has a time of modification, and ranges."""
+    """Whether an answer has the headers that web servers send for a file.
+
+    An application rarely has both a time of modification and ranges.
+    """
     headers = response.headers
     has_file_headers = "last-modified" in headers and headers.get("accept-ranges") == "bytes"
     return response.status == HTTPStatus.OK and has_file_headers
 
 
 def _find_title(response: Response) -> str:
-    """Empty for the default page of a web server, whose title is its status line."""
+    """Return the title of an HTML page; empty for the default page of a web server, whose title is its status line."""
     match = TITLE_PATTERN.search(response.raw_body)
     title = " ".join(html.unescape(match[1].decode(errors="replace")).split()) if match else ""
     return "" if title == f"{response.status} {response.reason_phrase}" else title
 
 
 def _parse_expected_statuses(settings: URLProbe.Settings) -> frozenset[int]:
-    """Empty if nothing is expected. Raises ValueError."""
+    """Return the status codes that the probe accepts; none if its settings expect nothing. Raises ValueError."""
     if settings.expect_status is None:
         return frozenset(SUCCESS_STATUSES if settings.expect else ())
     statuses = parse_statuses(settings.expect_status)

@@ -19,7 +19,7 @@ from plugins._shared.text import format_rfc3339
 
 DEFAULT_PORT = 514
 RFC_5424_PATTERN = re.compile(r"<\d+>1 ")
-"""After this header, a text in UTF-8 must start with a byte order mark (RFC 5424, 6.4)."""
+"""The header of RFC 5424, after which a text in UTF-8 must start with a byte order mark (section 6.4)."""
 MAX_MESSAGE_BYTES = {"unix": 60_000, "udp": 1400, "tcp": 8000}
 """The longest message by transport: one packet for UDP, and less than the 8 KiB that rsyslog accepts for TCP."""
 MIN_MESSAGE_LIMIT_BYTES = 480
@@ -138,7 +138,7 @@ def _encode(text: str) -> bytes:
 
 
 def _format_header(record: CopiedRecord, transport: str, facility: str) -> str:
-    """As syslog(3) writes it for a local socket, and otherwise as RFC 5424 does."""
+    """Return the header of a message: that of syslog(3) for a local socket, and otherwise that of RFC 5424."""
     priority = SysLogHandler.facility_names[facility] << 3 | SysLogHandler.LOG_INFO
     if transport == "unix":
         return f"<{priority}>watchkeeper: "

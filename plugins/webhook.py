@@ -48,7 +48,7 @@ class Webhook:
         """The message for each ID of a record that the receiver rejected as malformed."""
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
-        """A rejected record is not skipped, because the copy would have a gap."""
+        """Send each record as one event. A rejected record is not skipped, because the copy would have a gap."""
         if rejection := next((self._rejections[r.id] for r in records if r.id in self._rejections), ""):
             raise NotKept(rejection)
         for record in records:
@@ -66,7 +66,7 @@ class Webhook:
         return f"{self._host} returned HTTP {status}" if status in MALFORMED_REQUEST_STATUSES else ""
 
     async def _post(self, body: bytes, content_type: str) -> int:
-        """The status, if another attempt would get the same. Raises NotKept."""
+        """Send one event, and return the HTTP status if another attempt would get the same. Otherwise raise NotKept."""
         if TOKEN_PLACEHOLDER in self._url:
             raise NotKept(f"`url` contains {TOKEN_PLACEHOLDER}, but `token` is not set")
         headers = {"Content-Type": content_type}

@@ -30,7 +30,7 @@ from .guest import MALFORMED_RESPONSE_MESSAGE, ROLES, Guest, GuestSettings
 
 MIB = 2**20
 HA_DELAY_S = 30.0
-"""The HA manager begins a requested shutdown in one of its next rounds."""
+"""The extra time for a shutdown under the HA manager, which begins it in one of its next rounds."""
 SERVICE_STATES = {"running": ServiceState.RUNNING, "paused": ServiceState.RUNNING, "stopped": ServiceState.STOPPED}
 HOTPLUG_DEFAULT = "network,disk,usb"
 """The default of `hotplug`, and the meaning of `hotplug: 1`; `0` means none."""
@@ -40,7 +40,7 @@ STATIC_MEMORY_MIB = 1024
 FIRST_DIMM_SIZE_MIB = 512
 MAX_DIMMS = 255
 DIMMS_PER_SIZE_DOUBLING = 32
-"""With hotplug, memory is a static part and modules (`foreach_dimm` in Proxmox's qemu-server)."""
+"""The four values describe memory with hotplug: a static part and modules (`foreach_dimm` in Proxmox's qemu-server)."""
 
 
 class _GuestPort:
@@ -252,7 +252,7 @@ def _parse_hotplug(config: Mapping[str, Any]) -> set[str]:
 
 
 def _parse_memory_mib(config: Mapping[str, Any]) -> int:
-    """`4096`, or `current=4096`."""
+    """Return the configured memory in MiB, which is written as `4096` or as `current=4096`."""
     return int(str(config.get("memory", 512)).removeprefix("current="))
 
 

@@ -92,7 +92,7 @@ class Guest:
         await self._api.close()
 
     async def _wait_for_task(self, upid: str) -> str:
-        """Return why the task has failed; empty if it has succeeded. Raises Unclear."""
+        """Wait for the end of a task; return why it has failed, or an empty text. Raises Unclear."""
         task = await wait_until(
             partial(self._read_task, upid),
             self._task_deadline_s,

@@ -150,7 +150,7 @@ class _Shell:
         self._get_hosts = get_hosts
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        """Nothing says that this command only reads, so it counts as a change."""
+        """Run a command. It counts as a change, because nothing says that it only reads."""
         return await self.send_change(HostCommand(argv=tuple(argv), timeout_s=timeout_s, stdin=stdin))
 
     async def send_read(self, command: HostCommand) -> Completed:

@@ -13,11 +13,14 @@ from .library import asyncssh
 from .relay import Relay, start_relay
 
 RELAY_RETRY_S = 3.0
-"""After a failed start: each attempt is a session on the host."""
+"""The pause after a failed start of the relay, because each attempt is a session on the host."""
 
 
 class Carrier(Protocol):
-    """Each connection is a pair of sockets in this process, so other users have no port to connect to."""
+    """A way to open connections from a host.
+
+    Each connection is a pair of sockets in this process, so other users have no port to connect to.
+    """
 
     def is_closed(self) -> bool: ...
 
@@ -25,7 +28,7 @@ class Carrier(Protocol):
         """Return when the other end has answered, or is closed."""
 
     async def open_socket(self, host: str, port: int) -> socket.socket:
-        """Raises ChannelOpenError."""
+        """Return a socket that is connected to this address through the host. Raises ChannelOpenError."""
 
 
 class _LocalEnd(asyncssh.SSHForwarder):
@@ -70,7 +73,7 @@ class RelayStarter:
         self._started_s = 0.0
 
     async def get_relay(self) -> Relay:
-        """Raises ShellError."""
+        """Return the running relay, and start it if there is none. Raises ShellError."""
         await self._host.get_connection()
         if self._start is None or self._has_ended(self._start):
             self._started_s = time.monotonic()

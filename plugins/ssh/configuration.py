@@ -18,7 +18,7 @@ PATH_LIST_SEPARATOR = re.compile(r"\s+(?=[/~])")
 INVALID_HOST_PATTERN = re.compile(r"^-|[\s\x00-\x1f'\"`$\\;&<>|(){}]")
 """What OpenSSH rejects in a host name: a leading `-`, and characters with a meaning in a shell."""
 INVALID_USER_PATTERN = re.compile(r"^-|[\s\x00-\x1f'\"`;&<>|(){}]")
-"""The same for a username, which may be `DOMAIN\\name` or `machine$`."""
+"""What OpenSSH rejects in a username, which may be `DOMAIN\\name` or `machine$`."""
 
 
 class Configuration(Immutable):

@@ -21,13 +21,16 @@ from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, resolve_targe
 
 KILL_GRACE_PERIOD_S = 5
 TIMEOUT_STATUSES = (124, 125, 137, 143)
-"""Of `timeout` in GNU coreutils, in older Rust coreutils, after SIGKILL, and in busybox. A command may use them too."""
+"""The statuses of `timeout` in GNU coreutils, in older Rust coreutils, after SIGKILL, and in busybox.
+
+A command may end with them too.
+"""
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds to wait for the host, which has its own timeout and reports it more precisely."""
 MIN_BACKOFF_S = 1.0
 MAX_BACKOFF_S = 30.0
 MAX_UNREACHABLE_BACKOFF_S = 3.0
-"""A host must be usable soon after its reboot. Refused logins wait longer."""
+"""The longest pause for an unreachable host, which must be usable soon after its reboot. Refused logins wait longer."""
 
 
 class HostConnection:
@@ -47,7 +50,7 @@ class HostConnection:
         self._proxy_logins = proxy_logins
         self._connection: asyncssh.SSHClientConnection | None = None
         self.tasks = TaskOwner()
-        """Those that use this connection, and end with it."""
+        """The tasks that use this connection, and end with it."""
         self._is_closed = False
         self._connecting: asyncio.Task[asyncssh.SSHClientConnection] | None = None
         self._backoff_s = MIN_BACKOFF_S
@@ -86,7 +89,10 @@ class HostConnection:
 
     @asynccontextmanager
     async def wait_for_answer(self, program: str, timeout_s: float) -> AsyncIterator[None]:
-        """Raises ShellError if this block lasts longer than the host needs to kill the program, or loses its answer."""
+        """Limit a block to the time that the host needs to kill the program.
+
+        Raises ShellError if it lasts longer, or loses its answer.
+        """
         try:
             async with asyncio.timeout(timeout_s + TIMEOUT_MARGIN_S):
                 yield
@@ -160,7 +166,7 @@ class HostConnection:
             raise
 
     def reset_backoff(self) -> None:
-        """The problem may be solved: let the next caller connect without waiting."""
+        """Let the next caller connect without waiting, because the problem may be solved."""
         self._retry_at_s = float("-inf")
         self._backoff_s = MIN_BACKOFF_S
 
@@ -233,7 +239,7 @@ async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.
 
 
 def add_time_limit(argv: Sequence[str], timeout_s: float) -> list[str]:
-    """Both GNU and busybox support `-k`."""
+    """Return the command under `timeout`, with the option `-k` that both GNU and busybox support."""
     return ["timeout", "-k", str(KILL_GRACE_PERIOD_S), f"{timeout_s:g}", *argv]
 
 

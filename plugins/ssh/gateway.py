@@ -17,7 +17,7 @@ from .library import asyncssh
 
 PING_INTERVAL_S = 0.5
 PING_TIMEOUT_S = 1.0
-"""During a slow exchange, pings show whether the service or the SSH connection is silent."""
+"""The time limit of a ping. During a slow exchange, pings show whether the service or the SSH connection is silent."""
 RECONNECT_WAIT_S = 1.0
 """After a failed login, callers wait only this long for the next one, so that a dead host delays nobody."""
 RECENT_FAILURE_WINDOW_S = 1.0
@@ -25,7 +25,10 @@ FORBIDDEN_FIX = "set `relay = true` in [shell], or change AllowTcpForwarding as 
 
 
 class Gateway:
-    """It uses the relay only if the cluster file says so, and never because sshd has refused."""
+    """Forwards connections through one host, and notices when that fails.
+
+    It uses the relay only if the cluster file says so, and never because sshd has refused.
+    """
 
     def __init__(self, host: HostConnection, *, uses_relay: bool = False) -> None:
         self.spec = host.spec
@@ -56,7 +59,7 @@ class Gateway:
         return self.problem or (f"the SSH tunnel through {self.name} was interrupted" if has_recovered else "")
 
     async def connect(self) -> Carrier:
-        """Raises TunnelError."""
+        """Return the carrier of this host, after a login if that is needed. Raises TunnelError."""
         try:
             async with asyncio.timeout(RECONNECT_WAIT_S if self._login_problem else None):
                 carrier = await self._get_carrier()
@@ -73,7 +76,7 @@ class Gateway:
         return await self._relays.get_relay() if self._relays else Forwarding(await self._host.get_connection())
 
     async def open_unix(self, path: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        """Raises ShellError."""
+        """Open a Unix socket on the host. Raises ShellError."""
         if self._relays is None:
             return await self._host.open_unix(path)
         relay = await self._relays.get_relay()
@@ -118,7 +121,10 @@ class Gateway:
             raise self._convert_error(error, carrier, host, port) from None
 
     def _convert_error(self, error: asyncssh.ChannelOpenError, carrier: Carrier, host: str, port: int) -> OSError:
-        """SSH has one code for all failed connections; only the text of the operating system differs."""
+        """Return the OSError that a failed forwarding stands for.
+
+        SSH has one code for all failed connections; only the text of the operating system differs.
+        """
         if carrier.is_closed():
             return TunnelError(self.get_failure())
         if error.code != asyncssh.OPEN_CONNECT_FAILED:

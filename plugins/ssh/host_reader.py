@@ -30,10 +30,13 @@ from .sudo_password import SudoAccess
 PASSWORD_REQUIRED_RESULT = Completed(status=1, stdout="", stderr="sudo: a password is required\n")
 COLLECTING_PERIOD_S = 0.002
 MAX_FAILURE_AGE_S = 5.0
-"""The operator may correct the cause of a failure at once."""
+"""How long a failed read is reused at most, because the operator may correct its cause at once."""
 WATCHED_MAX_AGE_S = 1800.0
 LASTING_READ_TIMEOUT_S = 10.0
-"""Callers with different deadlines share such a read, and each stops waiting at its own."""
+"""The time limit of a read with a maximum age.
+
+Callers share such a read, and each stops waiting at its own deadline.
+"""
 
 
 @dataclass
@@ -54,7 +57,7 @@ class _Answer:
 
 
 class HostReader:
-    """All nodes with the same SSH destination have one. Its methods raise ShellError."""
+    """Sends the reads and changes of one SSH destination, for all its nodes. Its methods raise ShellError."""
 
     def __init__(self, connection: HostConnection, sudo: SudoAccess) -> None:
         self.session = ReadSession(connection)
@@ -63,10 +66,10 @@ class HostReader:
         self._answers: dict[Hashable, _Answer] = {}
         self._forgetting_count = 0
         self.complete_since_s = -inf
-        """During the check under the lease: its beginning."""
+        """The start of the check under the lease. Reads of watched files from before it are repeated."""
 
     def forget_sudo_rules(self) -> None:
-        """Any thread may call this."""
+        """Let the next questions to sudo be asked again. Any thread may call this."""
         self._forgetting_count += 1
 
     async def send_read(self, command: HostCommand) -> Completed:

@@ -16,7 +16,10 @@ lazy from .gateway import Gateway
 logging.getLogger("asyncssh").setLevel(logging.WARNING)
 
 MAX_PROXY_LOGINS = 8
-"""Each ProxyCommand may log in to the same gateway, and sshd drops connections above 10 unfinished logins."""
+"""The limit for logins at once through a ProxyCommand.
+
+Each may log in to the same gateway, and sshd drops connections above 10 unfinished logins.
+"""
 
 
 class HostConnections:

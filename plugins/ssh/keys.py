@@ -13,7 +13,7 @@ from .known_hosts import is_revoked
 from .library import asyncssh
 
 MAX_KEY_FILE_BYTES = 64 * 1024
-"""The largest keys need a quarter of this."""
+"""The size limit of a key file. The largest keys need a quarter of it."""
 GROUP_OTHER_MODE_MASK = 0o077
 CERTIFICATE_SUFFIX = "-cert.pub"
 RSA_CERTIFICATE_ALGORITHM = b"ssh-rsa-cert-v01@openssh.com"
@@ -66,7 +66,10 @@ class KeySources(Immutable, kw_only=True):
 
     @property
     def _certificate_paths(self) -> list[Path]:
-        """Without CertificateFile, OpenSSH uses KEY-cert.pub; IdentityFile may also name a certificate itself."""
+        """The files that may have certificates.
+
+        Without CertificateFile, OpenSSH uses KEY-cert.pub; IdentityFile may also name a certificate itself.
+        """
         beside_keys = [path.with_name(f"{path.name}{CERTIFICATE_SUFFIX}") for path in self.paths]
         named = [path for path in self.paths if path.name.endswith(CERTIFICATE_SUFFIX)]
         return [*(self.certificates or beside_keys), *named]
@@ -202,10 +205,10 @@ class Client(asyncssh.SSHClient):
         conn.validate_server_host_key = validate_unless_revoked  # type: ignore[method-assign]
 
     def validate_host_public_key(self, host: str, addr: str, port: int, key: asyncssh.SSHKey) -> bool:
-        """Called only for a key that is not in known_hosts."""
+        """Reject a host key, and keep it for the error. asyncssh calls this only for one that is not in known_hosts."""
         self.rejected_key = key
         return False
 
     def public_key_auth_requested(self) -> list[asyncssh.SSHKeyPair] | None:
-        """Called whenever all keys have been refused; None ends the login."""
+        """Return the next keys to offer; None ends the login. asyncssh calls this whenever all have been refused."""
         return next(self._batches, None) or None

@@ -20,7 +20,7 @@ LINE_MARKERS = ("@cert-authority", "@revoked")
 SSH_PORT = 22
 COMMAND_TIMEOUT_S = 5.0
 MAX_FILE_BYTES = 16 * 2**20
-"""Enough for some 100,000 hosts."""
+"""The size limit of a known_hosts file, enough for some 100,000 hosts."""
 REVOCATION_LIST_MAGIC_BYTES = b"SSHKRL\n\0"
 """The first bytes of a list created by `ssh-keygen -k`."""
 
@@ -43,7 +43,7 @@ class KnownKeys(Immutable, kw_only=True):
     """The name that `ssh` would use, if the connection goes to the node's address instead."""
 
     def with_node_keys(self, node_name: str, by_name: KnownKeys) -> KnownKeys:
-        """These keys of an address, and those that `ssh NODE` accepts."""
+        """Return these keys of an address together with those that `ssh NODE` accepts."""
         return KnownKeys(
             host_name=by_name.host_name if by_name.keys and not self.keys else self.host_name,
             keys=self.keys + by_name.keys,
@@ -55,7 +55,7 @@ class KnownKeys(Immutable, kw_only=True):
 
     @property
     def asyncssh_known_hosts(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
-        """In the form that asyncssh takes: host keys, authorities, revoked keys."""
+        """The keys in the form that asyncssh takes: host keys, authorities, revoked keys."""
         return (*self.keys, *self.keys_of_bare_address), self.authorities, self.revoked
 
     def order_algorithms(self, allowed: Iterable[str]) -> list[str]:

@@ -16,7 +16,7 @@ RESTRICTIONS = {"EscapeChar": "none", "PermitLocalCommand": "no", "StrictHostKey
 
 
 async def make_login_argv(spec: str, settings: ConnectionSettings) -> list[str]:
-    """Raises ShellError."""
+    """Return the `ssh` command that opens a shell on a host. Raises ShellError."""
     try:
         program = find_client()
         target = await resolve_target(spec, settings)
@@ -45,7 +45,10 @@ async def _list_arguments(program: str, target: Target, settings: ConnectionSett
 
 
 def _make_connection_options(target: Target) -> dict[str, str]:
-    """The keepalives end a shell whose host has lost its power: without an escape character, nothing else could."""
+    """Return the options with which `ssh` connects as the console does.
+
+    The keepalives end a shell whose host has lost its power: without an escape character, nothing else could.
+    """
     files = (str(path).replace("\\", "\\\\").replace('"', '\\"') for path in target.known_hosts_files)
     options = {
         "HostName": _escape_tokens(target.configuration.host),

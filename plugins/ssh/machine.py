@@ -13,7 +13,7 @@ SCRIPT = load_script(__file__, "machine.sh")
 
 
 async def read_machine(shell: Shell, names: Collection[str], *, with_containers: bool) -> Machine:
-    """Raises ShellError."""
+    """Return the name, the identity and the addresses of a machine, and how it resolves `names`. Raises ShellError."""
     argv = ["sh", "-c", SCRIPT, "sh", "yes" if with_containers else "no", str(len(names))]
     result = await ReadingShell(shell).run(
         argv, timeout_s=TIMEOUT_S, stdin="".join(f"{name}\0" for name in names).encode()
@@ -34,7 +34,7 @@ async def read_machine(shell: Shell, names: Collection[str], *, with_containers:
 
 
 def _parse_ips(words: list[str]) -> frozenset[str]:
-    """The kernel prints an IPv6 address as hex digits without colons."""
+    """Return the IP addresses among these words. The kernel prints one of IPv6 as hex digits without colons."""
     ips = set()
     for word in words:
         with suppress(ValueError):

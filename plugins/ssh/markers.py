@@ -6,7 +6,10 @@ from collections.abc import Sequence
 from plugins._shared.host.output import CHUNK_BYTES, MAX_OUTPUT_BYTES, Stream
 
 MARK_SCRIPT = 'echo "$0-start"; echo "$0-start" >&2; "$@"; status=$?; echo "$0-end"; echo "$0-end" >&2; exit $status'
-"""It is one line without `!` and backslashes, so that fish and csh pass it on unchanged."""
+"""Runs a command between the markers.
+
+It is one line without `!` and backslashes, so fish and csh pass it on as it is.
+"""
 
 
 class Markers:
@@ -51,7 +54,10 @@ class MarkedStream:
             self._buffer = after if marker else before[-MAX_OUTPUT_BYTES:]
 
     def _count_ready_bytes(self) -> int:
-        """The end of an unfinished line is held back, because it may be the beginning of the end marker."""
+        """Count the bytes that may be passed on now.
+
+        The end of an unfinished line is held back, because it may be the beginning of the end marker.
+        """
         if not self.has_started:
             return 0
         if (end := self._buffer.find(self._markers.end)) >= 0:

@@ -13,7 +13,7 @@ from console.api import copy_safe_environment
 from .configuration import Configuration, get_home
 
 COMMAND_TIMEOUT_S = 5.0
-"""`Match exec` runs commands, and CanonicalizeHostname asks the name servers."""
+"""The time limit of `ssh -G`, in which `Match exec` runs commands, and CanonicalizeHostname asks the name servers."""
 IGNORED_WARNING = "Pseudo-terminal will not be allocated"
 DEFAULT_CONFIG_PATH = Path(".ssh/config")
 

@@ -65,7 +65,10 @@ def make_connect_options(
 
 
 def _prefer_fast_cipher(allowed: Sequence[str]) -> Sequence[str]:
-    """OpenSSH begins with ChaCha20, for which asyncssh needs several times as much CPU time. No cipher is added."""
+    """Return the ciphers with AES-GCM first if the list begins with ChaCha20, as that of OpenSSH does.
+
+    asyncssh needs several times as much CPU time for ChaCha20. No cipher is added.
+    """
     return sorted(allowed, key=lambda name: name != FAST_CIPHER) if allowed[0] == SLOW_CIPHER else allowed
 
 

@@ -20,7 +20,7 @@ from .library import asyncssh
 MAX_STDERR_BYTES = 4096
 PIPE_CAPACITY_BYTES = 64 * 1024
 STDERR_LINES = 2
-"""`ssh -W` prints the cause, and then "stdio forwarding failed"."""
+"""How many last lines of stderr are shown. `ssh -W` prints the cause, and then "stdio forwarding failed"."""
 EXIT_GRACE_PERIOD_S = 2.0
 
 
@@ -51,7 +51,7 @@ class _ProxyProcess:
         threading.Thread(target=self._wait_for_exit, daemon=True).start()
 
     async def wait_closed(self) -> None:
-        """As in OpenSSH, nothing waits for it."""
+        """Return at once: as in OpenSSH, nothing waits for the command."""
 
     def _read_stderr(self) -> None:
         with suppress(BlockingIOError):

@@ -32,13 +32,13 @@ START_SCRIPT = (
 )
 READY_PREFIX = b"perl "
 MAX_START_WAIT_S = 3.0
-"""A forced command may hold back all output until its command has ended."""
+"""How long to wait for the session to start. A forced command may hold back all output until it has ended."""
 RETRY_AFTER_REFUSAL_S = 60.0
 LINE_PATTERN = re.compile(rb"([0-9a-f]{16}) ([1234]) (:?)(\S+)")
 STATUS_NUMBER = b"3"
 FOLLOWED_LINE_NUMBER = b"4"
 MAX_ENDING_BYTES = 32
-"""More than the ID at the end of an output, and the count of its parts."""
+"""A size that exceeds the ID at the end of an output, and the count of its parts."""
 
 
 class _Read:
@@ -70,7 +70,7 @@ class _Read:
             self.ended.set()
 
     def make_result(self) -> Completed:
-        """Raises ConnectionAbortedError if a part is missing."""
+        """Return the exit status and both outputs. Raises ConnectionAbortedError if a part is missing."""
         if self._status is None:
             raise ConnectionAbortedError
         stdout, stderr = map(self._decode, self._parts)
@@ -122,7 +122,7 @@ class _RemoteShell:
         self._unsent: list[bytes] = []
 
     async def run(self, argv: Sequence[str], stdin: bytes, timeout_s: float) -> Completed:
-        """Raises ConnectionAbortedError."""
+        """Send one read, and return its result. Raises ConnectionAbortedError."""
         read = _Read()
         self._reads[read.id] = read
         try:
@@ -174,7 +174,7 @@ class _RemoteShell:
             read.add_line(match[2], match[4], is_last=bool(match[3]))
 
     def _send_soon(self, request: bytes) -> None:
-        """What is asked at the same time travels together."""
+        """Queue a request, so that all which are made at the same time travel together."""
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self._send)
         self._unsent.append(request)
@@ -198,7 +198,7 @@ class ReadSession:
         connection.on_session_shortage = self._give_way
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        """Like `Shell.run`."""
+        """Run a command that only reads: in the shared shell or, without one, in a session of its own."""
         await self.open()
         shell = self._shell
         if shell is None or not shell.was_ready or shell.is_ending:
@@ -229,7 +229,7 @@ class ReadSession:
         await asyncio.wait([self._starting], timeout=MAX_START_WAIT_S)
 
     async def _start(self) -> None:
-        """A failure is reported by the single command that is sent instead."""
+        """Start the shared shell. A failure is reported by the single command that is sent instead."""
         shell = _RemoteShell(await self._connection.start(["sh", "-c", START_SCRIPT], gives_way=True))
         number = self._connection.login_count
         self._shell = shell
@@ -242,6 +242,9 @@ class ReadSession:
             self._refusal = number, time.monotonic()
 
     def _give_way(self) -> None:
-        """A shell that is just starting may first take the reads that wait for it."""
+        """End the shell when it is idle, to free its session.
+
+        One that is just starting first takes the waiting reads.
+        """
         if self._shell and self._starting and self._starting.done():
             self._shell.end_when_idle()

@@ -10,10 +10,10 @@ from console.api import Reason
 from .library import asyncssh
 
 MAX_SESSIONS = 8
-"""sshd allows 10 for each connection by default."""
+"""The most sessions that are opened at once. sshd allows 10 for each connection by default."""
 FIRST_RETRY_DELAY_S = 0.05
 MAX_RETRY_DELAY_S = 1.0
-"""sshd frees a session a moment after its end, and logs each refusal."""
+"""The longest pause between two attempts. sshd frees a session a moment after its end, and logs each refusal."""
 OCCUPIED_REASON = Reason(
     "a relay uses the last session that `MaxSessions` allows", fix="raise `MaxSessions` to 3 or more in its sshd_config"
 )
@@ -25,7 +25,9 @@ class NoFreeSessionError(Exception):
 
 
 class SessionQueue:
-    """The limit of sshd is never guessed from a refusal, because a session that has just ended can cause one.
+    """Opens the sessions of one connection, and lets callers wait while sshd allows no more.
+
+    The limit of sshd is never guessed from a refusal, because a session that has just ended can cause one.
 
     Nobody waits for a lasting session, such as that of a relay: the caller would time out, and not learn the reason.
     """
@@ -35,16 +37,17 @@ class SessionQueue:
         self._open_count = 0
         self._lasting_count = 0
         self._proved_limit = 0
-        """sshd has allowed this many sessions at the same time."""
+        """The most sessions that sshd has allowed at the same time."""
         self._is_occupied = False
-        """Lasting sessions have all that sshd allows. It has refused more until the last retry."""
+        """Whether lasting sessions have all that sshd allows, because it has refused more until the last retry."""
         self._turn = asyncio.Lock()
         self._ended = asyncio.Event()
 
     async def open[SessionT](self, start: Callable[[], Awaitable[SessionT]], timeout_s: float) -> SessionT:
-        """Call `release` at its end. Raises NoFreeSessionError, or what `start` raises.
+        """Return the session that `start` opens, as soon as sshd allows one. Call `release` at its end.
 
-        Only the waits have a time limit: a start that is cancelled may have run its command.
+        Only the waits have a time limit: a start that is cancelled may have run its command. Raises NoFreeSessionError,
+        or what `start` raises.
         """
         if not self._turn.locked() and (session := await self._try(start)):
             return session
@@ -73,7 +76,7 @@ class SessionQueue:
         raise NoFreeSessionError(problem if self._open_count else NO_SESSION_REASON)
 
     def mark_lasting(self) -> Callable[[], None]:
-        """For an open session that does not give way. Call the result at its end, in place of `release`."""
+        """Count an open session as one that does not give way. Call the result at its end, in place of `release`."""
 
         def release() -> None:
             self._lasting_count -= 1
@@ -89,7 +92,10 @@ class SessionQueue:
         self._ended.set()
 
     def _may_become_free(self) -> bool:
-        """A session will end, or sshd has allowed one beside the lasting ones before, and is only slow to free it."""
+        """Whether waiting can help: a session will end, or sshd is only slow to free one.
+
+        The latter is so if it has allowed one beside the lasting ones before.
+        """
         return self._open_count > self._lasting_count or 0 < self._lasting_count < self._proved_limit
 
     async def _wait_for_end(self, timeout_s: float) -> bool:

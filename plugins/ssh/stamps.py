@@ -11,7 +11,7 @@ HOST_STAMP_ARGV = (
     *("find", "/etc", "/run/systemd/units", "-xdev", "(", "-path", "/etc", "-o", "-cmin", "-10"),
     *("(", "-path", "/etc/*", "-o", "-name", "*.service", ")", ")", "-printf", r"%C@ %p\n"),
 )
-"""/etc, its recent changes, and the recent starts of services, which also show a boot."""
+"""Prints the times of /etc, of its recent changes, and of the recent starts of services, which also show a boot."""
 HOST_STAMP_COMMAND = HostCommand(argv=HOST_STAMP_ARGV, timeout_s=2.0)
 
 
@@ -20,5 +20,5 @@ def make_file_stamp_argv(paths: Sequence[str]) -> tuple[str, ...]:
 
 
 def parse_file_stamp(paths: Sequence[str], result: Completed) -> str:
-    """Empty if this user cannot see one of the paths."""
+    """Return a text that changes with these files; it is empty if this user cannot see one of the paths."""
     return result.stdout if all(f" {path}\n" in result.stdout for path in paths) else ""

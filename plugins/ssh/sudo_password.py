@@ -37,7 +37,10 @@ from plugins._shared.host.output import describe_failure
 
 VERIFY_TIMEOUT_S = 15.0
 SUDO_TIMEOUT_S = 12.0
-"""Shorter, so that the host still reports whether sudo has read the password."""
+"""The time limit of sudo in a test.
+
+It is shorter, so that the host still reports whether sudo has read the password.
+"""
 SLOW_TEST_S = 3.0
 QUESTION_MARK = "sudo has asked for the password"
 FAILURE_MARK = "sudo: the password was not accepted"
@@ -48,9 +51,9 @@ REQUEST_PATTERN = re.compile(r"(password|authentication) is required")
 REJECTION_PATTERN = re.compile(r"^sudo(-rs)?: .*(incorrect password|Authentication failed)", re.MULTILINE)
 NO_RULES_PATTERN = re.compile(r"may not run sudo|not in the sudoers file|not allowed to run sudo|I'm afraid")
 COUNTING_VERSION_PATTERN = re.compile(r"^sudo-rs|^Sudo version 1\.9\.9($|p)", re.MULTILINE)
-"""With `-n`, these let PAM count a failed login for each command that would need a password."""
+"""The versions that, with `-n`, let PAM count a failed login for each command that would need a password."""
 READ_SETUP_SCRIPT = 'IFS= read -r sudo_setup; eval "$sudo_setup"; '
-"""`read` takes exactly one line, and leaves the rest of the input to the command."""
+"""Runs the first line of the input. `read` takes exactly one line, and leaves the rest to the command."""
 
 
 class UnclearTestError(ShellError):
@@ -64,7 +67,7 @@ class RunsCommands(Protocol):
 
 
 class SudoAccess:
-    """sudo on all hosts. Its methods raise ShellError."""
+    """Runs commands with sudo on all hosts, and tests the password first. Its methods raise ShellError."""
 
     def __init__(self, passwords: SudoPasswords, get_shell: Callable[[str], RunsCommands]) -> None:
         self._passwords = passwords
@@ -79,11 +82,11 @@ class SudoAccess:
         self._verifications: dict[str, asyncio.Task[bool]] = {}
         self._machine_names: dict[str, str] = {}
         self._sick_hosts: set[str] = set()
-        """Their last test of the password had no result."""
+        """The hosts whose last test of the password had no result."""
         self._slow_hosts: set[str] = set()
         self._was_last_result_lost = False
         self._interrupted_s: dict[str, float] = {}
-        """By machine: when a test was cut off, if none has succeeded there since."""
+        """When a test was cut off on each machine, if none has succeeded there since."""
         self._turn_lock = asyncio.Lock()
         self._slow_turn_lock = asyncio.Lock()
         self._machine_locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
@@ -127,7 +130,7 @@ class SudoAccess:
         return await wait_for_shared(self._verifications[host])
 
     async def prepare(self, host: str, command: HostCommand) -> tuple[Sequence[str], bytes]:
-        """For a program that keeps running: the command to start, and the beginning of its input."""
+        """Return the command that starts a long-running program, and the beginning of its input."""
         password = await self._find_password(host) if command.uses_sudo else None
         return self._add_setup(host, command.full_argv, password) if password else (command.full_argv, b"")
 
@@ -282,7 +285,7 @@ def _is_rejection(result: Completed) -> bool:
 
 
 def _is_answer_of_sudo(result: Completed) -> bool:
-    """False if the host has failed, for example because it shuts down or cannot start a process."""
+    """Whether sudo itself has answered. A host can also fail, as when it shuts down or cannot start a process."""
     is_unusable = NO_RULES_PATTERN.search(result.stdout + result.stderr) or sudo.TERMINAL_ERROR in result.stderr
     return result.status in (0, NOT_INSTALLED_STATUS) or bool(is_unusable) or _is_rejection(result)
 
@@ -298,7 +301,10 @@ def _needs_sudo(command: HostCommand) -> bool:
 
 
 def _has_written_sudo(argv: Sequence[str], stdin: bytes) -> bool:
-    """Commands in cluster files, and plugins that use `Shell.run`, can ask for the password only in this way."""
+    """Whether a command or its script contains `sudo -n`.
+
+    Commands in cluster files, and plugins that use `Shell.run`, can ask for the password only in this way.
+    """
     _, argv = _split_environment(argv)
     match argv:
         case ["sh" | "/bin/sh", "-c", script, *_]:

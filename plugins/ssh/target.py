@@ -29,9 +29,9 @@ class ConnectionSettings(Immutable, kw_only=True):
     username: str
     use_agent: bool
     connect_timeout_s: float | None
-    """None: ConnectTimeout of the configuration, otherwise CONNECT_TIMEOUT_S."""
+    """The time limit of a connection. None: ConnectTimeout of the configuration, otherwise CONNECT_TIMEOUT_S."""
     keepalive_s: float | None
-    """None: ServerAliveInterval of the configuration, otherwise KEEPALIVE_INTERVAL_S."""
+    """The time between keepalives. None: ServerAliveInterval of the configuration, otherwise KEEPALIVE_INTERVAL_S."""
     address_by_node: Mapping[str, str]
 
     def describe_config_error(self, host: str, error: Exception) -> str:
@@ -135,7 +135,10 @@ def _read_known_keys(config: Configuration, files: tuple[Path, ...], node_name: 
 
 
 async def _read_config(hop: JumpHost, settings: ConnectionSettings) -> Configuration:
-    """Only the OpenSSH client reads it: another reader would ignore settings such as RevokedHostKeys."""
+    """Return the SSH configuration of one host.
+
+    Only the OpenSSH client reads it: another reader would ignore settings such as RevokedHostKeys.
+    """
     host = hop.host
     port = hop.port
     user = hop.user or settings.username

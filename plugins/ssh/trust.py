@@ -20,7 +20,7 @@ NO_LOGIN_OPTIONS = {
     "gss_auth": False,
     "gss_kex": False,
 }
-"""The host presents its key before the login, so no login is attempted."""
+"""The options that prevent a login. None is needed, because the host presents its key before it."""
 
 
 async def fetch_host_key(host: HostConnection) -> HostKey:

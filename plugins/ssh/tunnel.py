@@ -18,11 +18,11 @@ MAX_FALLBACK_GATEWAYS = 3
 RESOLVE_TIMEOUT_S = 0.3
 DETOUR_TIMEOUT_S = 1.0
 DETOUR_RETRY_S = 10.0
-"""The machine of a member without SSH is often off, and few reads may wait for it."""
+"""The pause after a failed detour. The machine of a member without SSH is often off, and few reads may wait for it."""
 
 
 class SSHTunnel:
-    """A node is reached through its own host, and any other address through an application server.
+    """Opens connections through SSH: to a node through its own host, to other addresses through an application server.
 
     A member whose host has no SSH is reached through another host, but only once that has worked: a firewall in between
     must not make it look down.
@@ -37,7 +37,11 @@ class SSHTunnel:
         *,
         only_nodes: bool = False,
     ) -> None:
-        """With `host`, that one carries all connections. With `only_nodes`, those to other addresses are direct."""
+        """Prepare the choice of hosts.
+
+        If `host` is given, it carries all connections. With `only_nodes`, an address that is no node's or virtual
+        address is reached directly.
+        """
         names = (name for node in context.lines for name in (node.address, node.name, *node.also))
         self._allowed_hosts = set(map(_normalize, (*names, *context.virtual_addresses))) if only_nodes else None
         self._next_detour_s: dict[tuple[str, int], float] = {}
@@ -46,7 +50,7 @@ class SSHTunnel:
         self._direct_hosts = set(map(_normalize, direct_hosts))
         self._get_hosts = get_hosts
         self._gateways: dict[tuple[str, int], Gateway] = {}
-        """The last one that was used for each address."""
+        """The gateway that was last used for each address."""
         nodes = [node for node in context.lines if node.name in context.hosts]
         nodes.sort(key=lambda node: (node.spare, "app" not in node.roles, "balancer" not in node.roles))
         self._shared_hosts = list(dict.fromkeys(context.hosts[node.name] for node in nodes))[:MAX_FALLBACK_GATEWAYS]
@@ -78,7 +82,7 @@ class SSHTunnel:
         return str(TunnelError(failure)) if gateway and (failure := gateway.get_failure()) else ""
 
     async def list_refusals(self) -> list[RefusedForwarding]:
-        """With the IP addresses that `open_socket` may try in place of a name."""
+        """Return the forwardings that sshd has refused, also with the IP addresses that may be tried for a name."""
         refusals = []
         for gateway in set(self._gateways.values()):
             for host, port in sorted(gateway.refused_addresses):
@@ -88,7 +92,10 @@ class SSHTunnel:
         return refusals
 
     async def _choose_gateway(self, host: str, port: int) -> Gateway | None:
-        """The last one while it works, else the first that does; None for a direct connection."""
+        """Return the gateway for an address: the last one while it works, else the first that does.
+
+        The result is None for a direct connection.
+        """
         address = _normalize(host), port
         if not (names := self._list_hosts(*address)):
             return None
@@ -142,7 +149,7 @@ def _has_problem(gateway: Gateway) -> bool:
 
 
 async def _find_working(gateways: list[Gateway]) -> Gateway:
-    """The last one is not tested: its caller gets its error."""
+    """Return the first gateway that works, or else the last one. That one is not tested: its caller gets its error."""
     for gateway in gateways[:-1]:
         with suppress(TunnelError):
             await gateway.connect()

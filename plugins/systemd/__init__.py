@@ -37,9 +37,9 @@ SERVICE_STATES = {
 """The states for ActiveState; `activating` and `deactivating` mean unknown."""
 SERVICE_PROPERTIES = ("LoadState", "ActiveState", "SubState", "Result")
 PROCESS_PROPERTIES = ("ExecMainStatus", "MainPID", "ControlGroup")
-"""A socket has no main process."""
+"""The properties of a unit's processes. They are optional, because a socket has no main process."""
 REVERSIBLE_BOOT_STATES = ("disabled", "enabled-runtime")
-"""In these, `systemctl enable` is enough, and `disable` restores the state."""
+"""The states in which `systemctl enable` is enough, and `disable` restores the state."""
 LOG_DENIED_MESSAGES = ("not seeing messages from other users", "insufficient permissions")
 """The messages of journalctl, with exit status 0, for a user who may not read the log of a unit."""
 JOURNAL_GROUP_NOTE = "Allows `logs`, and reading the logs of all services of the host."
@@ -65,7 +65,10 @@ class SystemdService:
         self._worker_ends = WorkerEnds()
         self._may_reach_start_limit = False
         self._cgroup = ""
-        """The last one that was seen: older versions of systemd forget it at a stop, even if it has processes."""
+        """The unit's last seen control group.
+
+        Older versions of systemd forget it at a stop, even if it has processes.
+        """
 
     def get_named_service(self) -> NamedService:
         return NamedService(plugin="systemd", name=self._unit, checks_application=self._checks_application)
@@ -146,7 +149,10 @@ class SystemdService:
         return ServiceScope(label=self._unit, cgroup_pattern=cgroup and f"(^|:){escape_regex(cgroup)}(/|$)")
 
     async def _read_processes(self, state: api.ServiceState, properties: Mapping[str, str]) -> api.ServicePart:
-        """With `KillMode=process` or `none`, the workers of an application can outlive their unit. Raises ReadError."""
+        """Return the unit's main process, and the processes that a stopped application has left.
+
+        With `KillMode=process` or `none`, the workers of an application can outlive their unit. Raises ReadError.
+        """
         self._cgroup = properties.get("ControlGroup") or self._cgroup
         may_have_left = state is api.ServiceState.STOPPED and self._has_role("app")
         left = await list_pids(self._commands, self._make_scope(self._cgroup)) if may_have_left else set()
@@ -170,7 +176,7 @@ class SystemdService:
         return list(filter(None, await api.run_together(self._find_taken_port(), self._find_crash_loop())))
 
     async def _find_crash_loop(self) -> api.Clue | None:
-        """Only for an application, because the other programs are managed by systemd itself."""
+        """Return a clue if the workers of an application keep ending. Other programs are managed by systemd itself."""
         if self._has_role("app"):
             with suppress(ReadError):  # the other clues must not get lost
                 return await find_crash_loop(self._commands, self._unit, self._worker_ends)
@@ -231,7 +237,10 @@ class SystemdService:
         return (*await self._commands.list_group_permissions(JOURNAL_GROUP, JOURNAL_GROUP_NOTE), *rules)
 
     async def _reset_start_limit(self) -> str:
-        """Automatic restarts use up the starts that systemd allows. Return advice if sudo does not allow the reset."""
+        """Reset the unit's count of starts, which automatic restarts use up.
+
+        Return advice if sudo does not allow that.
+        """
         argv = self._make_argv("reset-failed")
         with suppress(api.Refused, api.Unclear):  # the start may work without it
             if await self._commands.find_sudo_problem([argv]):
@@ -293,7 +302,7 @@ def _has_restarted(properties: Mapping[str, str]) -> bool:
 
 
 def _is_restarting(properties: Mapping[str, str]) -> bool:
-    """systemd waits for its next attempt, or is in the middle of one."""
+    """Whether systemd waits for its next attempt to start the unit, or is in the middle of one."""
     is_trying = properties["ActiveState"] == "activating" and _has_restarted(properties)
     return is_trying or properties["SubState"].startswith("auto-restart")
 

@@ -34,18 +34,18 @@ lazy from plugins._web_servers.nginx import NginxCertificates
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
 
 PATH_VARIABLES = ("APACHE_CONFDIR", "APACHE_ENVVARS", "HTTPD_INSTANCE", "PHPRC", "PHP_INI_SCAN_DIR")
-"""They select files. Other values may be secret, so they are never part of a command or a rule."""
+"""The variables that select files. Other values may be secret, so they are never part of a command or a rule."""
 PACKAGE_VARIABLES = ("LANG", "APACHE_STARTED_BY_SYSTEMD")
-"""The units of packages set them; a test does not depend on them."""
+"""The variables that the units of packages set. A test does not depend on them."""
 LIBRARY_VARIABLE_PATTERN = re.compile(r"(LD|OPENSSL|LUA)_\w+")
-"""They have an effect although no configuration names them."""
+"""The variables of libraries, which have an effect although no configuration names them."""
 SIMPLE_PREPARATIONS = ("chgrp", "chmod", "chown", "install", "mkdir", "rm", "sleep", "touch", "true")
-"""As `ExecStartPre`, they change only the paths in their arguments."""
+"""The programs that, as `ExecStartPre`, change only the paths in their arguments."""
 NOT_FOUND_STATUS = 127
 
 
 class UnitConfigurationTest:
-    """The test for one unit as it is defined now. Its methods raise ReadError."""
+    """The configuration test of one unit as it is defined now. Its methods raise ReadError."""
 
     def __init__(
         self,
@@ -72,7 +72,10 @@ class UnitConfigurationTest:
         self._prefix = ("env", f"--chdir={start.directory}", *self._assignments)
 
     async def run(self) -> api.Verification:
-        """Use sudo if it allows the test. Without it, only errors that do not depend on rights are found."""
+        """Run the test, with sudo if that is allowed.
+
+        Without it, only errors that do not depend on rights are found.
+        """
         if missing := self._environment.missing_file:
             return api.Verification(False, f"{self._unit} needs {missing}, which does not exist", "restore that file")
         argv = await self._find_allowed_argv()
@@ -86,7 +89,10 @@ class UnitConfigurationTest:
         return verdict
 
     async def replace_if_writing(self) -> api.Verification | None:
-        """None if `run` would write nothing. Otherwise, only a user who cannot write there looks for errors."""
+        """Return the result to use in place of a test that would write on the host, or None if `run` writes nothing.
+
+        Only a user who cannot write there then looks for errors.
+        """
         if self._program.name not in WRITING_PROGRAMS:
             return None
         are_newer = partial(has_newer_files, self._commands, self._unit)
@@ -106,7 +112,7 @@ class UnitConfigurationTest:
         return self._files
 
     async def find_certificates(self) -> ApacheCertificates | NginxCertificates | None:
-        """None if the program is no web server. Raises Refused."""
+        """Return the certificates in the configuration, or None if the program is no web server. Raises Refused."""
         if self._program.program is NGINX:
             texts = await read_matching_lines(self._commands, await self.list_files(), nginx.LINE_PATTERN)
             return nginx.NginxCertificates(texts)
@@ -154,7 +160,7 @@ class UnitConfigurationTest:
         return None
 
     async def _run_without_sudo(self) -> api.Verification:
-        """The variables are sent as input, which no process list shows."""
+        """Run the test without sudo. The unit's variables are sent as input, which no process list shows."""
         login = await self._commands.read_fact(LoginName())
         # As root, the program would create log files that the user of the unit cannot open.
         switch = ("runuser", "-u", self.start.user, "--") if login == "root" != self.start.user else ()
@@ -211,7 +217,10 @@ class UnitConfigurationTest:
         return await may_contain(self._commands, await self.list_files(), pattern)
 
     async def _find_changeable_path(self) -> str:
-        """Environment files count, because they decide which command the printed rule allows."""
+        """Return a path of the test that another user can change, or an empty text.
+
+        Environment files count, because they decide which command the printed rule allows.
+        """
         start = self.start
         paths = [*await self.list_files(), *(path for path, _ in start.environment_files), join("/", start.program)]
         paths.append(join(start.directory, basename(start.program)))  # stands for any relative path
@@ -224,7 +233,10 @@ def identify_program(unit: str, start: StartCommand) -> TestableProgram | None:
 
 
 async def prepare_test(commands: CommandRunner, unit: str) -> UnitConfigurationTest | None:
-    """None for a program without a known test. Raises ReadError, also if the unit hides how it runs its program."""
+    """Return the test of a unit, or None if its program has no known test.
+
+    Raises ReadError, also if the unit hides how it runs its program.
+    """
     start = await read_start_command(commands, unit)
     program = identify_program(unit, start)
     if program is None:

@@ -46,7 +46,7 @@ class Listener(api.Immutable):
 async def find_socket_fault(
     commands: CommandRunner, unit: str, test: UnitConfigurationTest, virtual_addresses: Collection[str]
 ) -> api.Verification | None:
-    """Raises ReadError."""
+    """Return why a unit could not open a socket at boot, or why that is unknown; None if it could. Raises ReadError."""
     files = await test.list_files()
     lines = await commands.read(["sh", "-c", SCRIPT, "sh", *files])
     listeners = list(parse_listeners(lines))
@@ -138,7 +138,7 @@ async def _find_port_fault(commands: CommandRunner, unit: str, own: Sequence[Lis
 
 
 async def read_listeners(commands: CommandRunner, unit: str) -> list[Listener]:
-    """Those in the configuration of a unit; none if that is unknown."""
+    """Return the TCP sockets in the configuration of a unit; none if that is unknown."""
     with suppress(ReadError):
         if test := await prepare_test(commands, unit):
             return list(parse_listeners(await commands.read(["sh", "-c", SCRIPT, "sh", *await test.list_files()])))

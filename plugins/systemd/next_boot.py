@@ -23,7 +23,10 @@ NAMED_PATHS_SCRIPT = load_script(__file__, "named_paths.sh")
 
 
 class UnitBoot:
-    """For one run of the tests, which share what was read of the unit. Its methods raise ReadError."""
+    """Checks whether one unit would start at the next boot.
+
+    Each run of the tests makes a new one, and they share what it has read. Its methods raise ReadError.
+    """
 
     def __init__(self, commands: CommandRunner, unit: str) -> None:
         self._commands = commands
@@ -49,7 +52,10 @@ class UnitBoot:
         return min((files, *filter(None, faults)), key=lambda result: (False, None, True).index(result.is_passed))
 
     async def list_used_paths(self) -> Sequence[str]:
-        """Of a program without a known test, the files in its arguments are taken for its configuration."""
+        """Return the paths that the unit needs for its start.
+
+        Of a program without a known test, the files in its arguments are taken for its configuration.
+        """
         start, test = await api.run_together(read_start_command(self._commands, self._unit), self._find_test())
         if test:
             files = await test.list_files()

@@ -144,7 +144,10 @@ class SystemdResizer:
 
 
 def _is_saved_as(value: str, saved: str) -> bool:
-    """Older versions of systemd round CPUQuota to whole percent; newer ones save two decimals."""
+    """Whether a drop-in has this limit.
+
+    Older versions of systemd round CPUQuota to whole percent; newer ones save two decimals.
+    """
     if not value.endswith("%"):
         return saved == value
     percent = float(value.removesuffix("%"))

@@ -34,7 +34,7 @@ ENVIRONMENT_FILE_PATTERN = re.compile(r"^(/.*) \(ignore_errors=(yes|no)\)$", re.
 ASSIGNMENT_PATTERN = re.compile(r"""^[ \t]*(\w+)[ \t]*=[ \t]*(?:'([^']*)'|"((?:\\.|[^"\\])*)"|(.*))""", re.MULTILINE)
 VARIABLE_PATTERN = re.compile(r"^\$(\w+)$|\$\{(\w+)\}")
 READ_FILES_SCRIPT = 'IFS=; for file in $1; do LC_ALL=C cat -- "$file" || exit; echo; done'
-"""The name of an environment file may have wildcards."""
+"""Prints the environment files with this name, which may have wildcards."""
 
 
 class StartCommand(Immutable, kw_only=True):
@@ -42,22 +42,22 @@ class StartCommand(Immutable, kw_only=True):
 
     program: str
     arguments: tuple[str, ...]
-    """With variables; systemctl shows an argument with spaces as several."""
+    """Its arguments, with the variables not yet replaced. systemctl shows an argument with spaces as several."""
     preparations: tuple[tuple[str, ...], ...]
     """The commands that run before it."""
     variables: Mapping[str, str]
     environment_files: tuple[tuple[str, bool], ...]
-    """(path, whether it may be missing)"""
+    """The path of each file with variables, and whether it may be missing."""
     directory: str
     user: str
     has_further_rights: bool
-    """It gets groups or capabilities that its user may not have."""
+    """Whether it gets groups or capabilities that its user may not have."""
     isolation_setting: str
     """The setting with which it has files or a user that do not exist outside of it; empty without one."""
     created_folders: tuple[str, ...]
-    """systemd creates them at the start."""
+    """The folders that systemd creates at the start."""
     mounted_paths: tuple[str, ...]
-    """The unit sees other files there. Debian's HAProxy gets /dev/log in its chroot in this way."""
+    """The paths at which the unit sees other files. Debian's HAProxy gets /dev/log in its chroot in this way."""
 
     @property
     def argument_variables(self) -> set[str]:
@@ -70,11 +70,11 @@ class Environment(Immutable):
     variables: Mapping[str, str]
     unreadable_file: str = ""
     missing_file: str = ""
-    """The unit does not start without it."""
+    """An environment file that is missing, and without which the unit does not start."""
 
 
 async def read_start_command(commands: CommandRunner, unit: str) -> StartCommand:
-    """Raises ReadError."""
+    """Return how systemd would start a unit. Raises ReadError."""
     properties = dict.fromkeys(START_PROPERTIES, "")
     properties |= await read_properties(commands, unit, ("LoadState",), START_PROPERTIES)
     program, *arguments = next(iter(_parse_commands(properties["ExecStart"])), ("",))
@@ -105,7 +105,10 @@ async def read_start_command(commands: CommandRunner, unit: str) -> StartCommand
 
 
 async def read_environment(commands: CommandRunner, start: StartCommand) -> Environment:
-    """The files override `Environment=`, and later files earlier ones. Raises ReadError."""
+    """Return the variables of the next start.
+
+    Files override `Environment=`, and later files earlier ones. Raises ReadError.
+    """
     variables = dict(start.variables)
     unreadable = ""
     missing = ""
@@ -129,7 +132,10 @@ def parse_environment_file(text: str) -> dict[str, str]:
 
 
 def expand_arguments(start: StartCommand, environment: Environment) -> list[str]:
-    """As in systemd.service(5): `$NAME` is split into words, `${NAME}` is not. Raises ReadError."""
+    """Return the arguments with their variables replaced.
+
+    As in systemd.service(5), `$NAME` is split into words, and `${NAME}` is not. Raises ReadError.
+    """
     if start.argument_variables and environment.unreadable_file:
         raise ReadError(f"its arguments depend on {environment.unreadable_file}, which this user may not read")
     arguments: list[str] = []

@@ -17,7 +17,7 @@ from .units import read_properties
 
 STATES_WITHOUT_PROCESS = ("dead", "failed", "auto-restart")
 STARTING_STATES = ("start-pre", "start")
-"""Values of SubState. nginx tries for some seconds to get its port."""
+"""Both are values of SubState. A starting unit counts, because nginx tries for some seconds to get its port."""
 
 
 class TakenPort(api.Immutable):
@@ -29,7 +29,10 @@ class TakenPort(api.Immutable):
 
 
 async def find_taken_port(commands: CommandRunner, unit: str) -> TakenPort | None:
-    """None also if the unit runs, or if its ports are unknown."""
+    """Return a port that a stopped unit needs, and that another program has.
+
+    The result is None if there is none, if the unit runs, or if its ports are unknown.
+    """
     with suppress(ReadError):  # the state of the unit, and the test of its configuration, report the reason
         properties = await read_properties(commands, unit, ("Id", "SubState"))
         is_starting = properties["SubState"] in STARTING_STATES
@@ -46,6 +49,9 @@ async def find_taken_port(commands: CommandRunner, unit: str) -> TakenPort | Non
 
 
 def _can_share_port(unit: str, owner: str) -> bool:
-    """A unit gets the port from its `.socket`. Instances of HAProxy share one, with SO_REUSEPORT."""
+    """Whether a unit can start although `owner` has its port.
+
+    A unit gets the port from its `.socket`. Instances of HAProxy share one, with SO_REUSEPORT.
+    """
     is_own = owner.rpartition(".")[0] == unit.rpartition(".")[0]
     return is_own or all(name.startswith(HAPROXY.unit_patterns) for name in (unit, owner))

@@ -35,13 +35,13 @@ UNIT_SECTION_PREFIXES = ("Condition", "Assert", "Requires", "BindsTo")
 LINE_PATTERN = rf"^\s*(\[|(Type|{'|'.join(KIND_BY_SETTING)})\s*=)"
 PATH_PATTERN = re.compile(r"/(?!run/|var/run/)[\w./@+-]+")
 NAME_PATTERN = re.compile(r"[A-Za-z_][\w.@-]*")
-"""Both leave out optional values, specifiers and wildcards."""
+"""The paths and the names that are checked. Both patterns leave out optional values, specifiers and wildcards."""
 UNIT_FIX = "correct the unit, or restore what it names"
 Settings = Mapping[str, list[str]]
 
 
 async def verify_unit_files(commands: CommandRunner, unit: str) -> api.Verification:
-    """Raises ReadError."""
+    """Check that a unit's files on disk have a start command, and that what they name exists. Raises ReadError."""
     properties = await commands.read_fact(UnitProperties(unit, ("Id", "LoadState", "FragmentPath", "NeedDaemonReload")))
     is_changed = properties.get("NeedDaemonReload") == "yes"
     if properties.get("LoadState") == "bad-setting" and not is_changed:
@@ -71,7 +71,10 @@ async def verify_unit_files(commands: CommandRunner, unit: str) -> api.Verificat
 
 
 def parse_settings(lines: str) -> Settings:
-    """An empty value clears a list, and systemd ignores a line in the wrong section."""
+    """Return the values of each setting in the lines of a unit's files.
+
+    An empty value clears a list, and systemd ignores a line in the wrong section.
+    """
     settings: defaultdict[str, list[str]] = defaultdict(list)
     section = ""
     for line in lines.splitlines():

@@ -13,7 +13,10 @@ from plugins._shared.host.units import UnitProperties
 STOP_TIMEOUT_S = 90.0
 """systemd's default time in seconds for a unit to stop."""
 RESTART_PROPERTIES = ("NRestarts", "ActiveExitTimestampMonotonic", "ActiveEnterTimestampMonotonic")
-"""The other timestamps are in the host's time zone, and `--timestamp=unix` needs systemd 251."""
+"""The count and the times of restarts.
+
+Other timestamps are in the host's zone; `--timestamp=unix` needs systemd 251.
+"""
 
 
 class UnitSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -62,7 +65,7 @@ class AutomaticRestartReader:
         self._latest: tuple[int, AutomaticRestart] | None = None
 
     async def read(self, properties: Mapping[str, str]) -> AutomaticRestart | None:
-        """None if there was none, or if it cannot be read."""
+        """Return the latest automatic restart, or None if there was none, or if it cannot be read."""
         count, exited_us, started_us = (parse_digits(properties.get(name, "")) for name in RESTART_PROPERTIES)
         if not count or not exited_us or not started_us or started_us < exited_us:
             return None

@@ -30,14 +30,14 @@ STATUS_PATTERN = re.compile(r"(\d+) \((.*)\) (?:\S+ ){19}(\d+) \d+ (\d+) .*")
 MIN_WORKER_BYTES = 8 * 2**20
 MAX_YOUNG_AGE_S = 30.0
 MAX_START_S = 10.0
-"""A manager starts its first workers within this time."""
+"""The time within which a manager starts its first workers."""
 WATCH_S = 2.5
 """How long a first reading waits for the end of young workers. `check` gives all hosts only 5 s."""
 WATCH_INTERVAL_S = 0.5
 
 
 class Worker(api.Immutable):
-    """One process, in seconds since the boot."""
+    """One process of a unit. Its start is in seconds since the boot."""
 
     process_id: int
     name: str
@@ -54,18 +54,18 @@ class UnitWorkers(api.Immutable):
 
     @property
     def are_all_replaced(self) -> bool:
-        """Rule 4."""
+        """Whether all workers are young, and much newer than their manager (rule 4 of this module)."""
         since_s = max(self.main_started_s + MAX_START_S, self.uptime_s - MAX_YOUNG_AGE_S)
         return bool(self.workers) and all(worker.started_s > since_s for worker in self.workers)
 
     def list_young(self) -> list[Worker]:
-        """Those whose name no old worker has."""
+        """Return the workers whose name no old worker has."""
         old_names = {worker.name for worker in self.workers if self.uptime_s - worker.started_s > MAX_YOUNG_AGE_S}
         return [worker for worker in self.workers if worker.name not in old_names]
 
 
 class WorkersFact(Fact[UnitWorkers]):
-    """Without any if /proc hides the processes of other users."""
+    """The workers of a unit. There are none if /proc hides the processes of other users."""
 
     unit: str
 
@@ -91,7 +91,7 @@ class WorkerEnds:
     def __init__(self) -> None:
         self.newest = UnitWorkers()
         self._young: list[Worker] = []
-        """Of the last reading that had any: a manager may wait before it starts the next ones."""
+        """The young workers of the last reading that had any: a manager may wait before it starts the next ones."""
         self._replaced_s: float | None = None
 
     def add(self, reading: UnitWorkers) -> None:

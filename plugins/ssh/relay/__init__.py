@@ -30,9 +30,9 @@ START_SCRIPT = (
     "echo it needs Perl or Python 3 there >&2; exit 1"
 )
 ANSWER_TIMEOUT_S = 10.0
-"""A relay that is silent for this long is replaced."""
+"""The time after which a silent relay is replaced."""
 MAX_UNREAD_BYTES = 64 * 2**20
-"""All connections share one stream, so one whose data nobody reads is closed. It is more than a message of MongoDB."""
+"""The unread data at which a connection is closed, because all share one stream. It exceeds a message of MongoDB."""
 
 
 class _LocalEnd(asyncio.Protocol):
@@ -58,7 +58,7 @@ class Relay:
         self._keys = (b"%d" % number for number in itertools.count())
         self._transports: dict[bytes, asyncio.Transport] = {}
         self._answers: dict[bytes, asyncio.Future[str]] = {}
-        """Their result is an error, or empty."""
+        """The awaited answers by their ID. The result of each is an error, or an empty text."""
         self._is_closed = False
 
     def is_closed(self) -> bool:
