@@ -17,7 +17,7 @@ from console.cluster.snapshot.services import is_shut_down
 
 
 def has_clients(snapshot: Snapshot, balancer: Balancer) -> bool | None:
-    """None if it is unknown."""
+    """Whether clients come to this load balancer now; None if that is unknown."""
     if balancer.health is not Health.UP and _is_switched_off(snapshot, balancer.name):
         return False
     host = balancer.failover
@@ -41,7 +41,7 @@ def may_get_clients(snapshot: Snapshot, name: str) -> bool:
 
 
 def is_standby(snapshot: Snapshot, balancer: Balancer) -> bool:
-    """It shares virtual addresses, and is known to have no clients."""
+    """Whether a load balancer shares virtual addresses, and is known to have no clients."""
     return balancer.failover is not None and has_clients(snapshot, balancer) is False
 
 
@@ -50,7 +50,7 @@ def list_standbys(snapshot: Snapshot) -> set[str]:
 
 
 def list_other_holders(snapshot: Snapshot, balancer: Balancer) -> set[str]:
-    """The load balancers of rule 3; empty unless they hold all its addresses."""
+    """Return the other load balancers, all up, that hold the addresses of this one; empty unless they hold all."""
     addresses = [shared for shared in list_virtual_addresses(snapshot) if balancer.failover in shared.hosts]
     holders = {name for shared in addresses for name in shared.holders}
     others = {other.name for other in snapshot.balancers if other.health is Health.UP} - {balancer.name}

@@ -18,7 +18,10 @@ from console.cluster.snapshot import Admin, Health, Hold, Snapshot, SuccessState
 
 
 def list_downtime_holds(snapshot: Snapshot) -> list[Hold]:
-    """The holds of rule 1, the oldest first; without those of servers that have been removed."""
+    """Return the holds that are marked for a downtime, the oldest first.
+
+    Those of servers that have been removed are left out.
+    """
     holds = (hold for hold in snapshot.holds if hold.is_downtime and snapshot.find_app_server(hold.target))
     return sorted(holds, key=lambda hold: hold.since)
 
@@ -32,13 +35,16 @@ def is_in_downtime(snapshot: Snapshot) -> bool:
 
 
 def is_closed_to_new_clients(snapshot: Snapshot) -> bool:
-    """Also true if a drain has let sticky clients into a downtime. Their errors are no reason to let all others in."""
+    """Whether a planned downtime keeps new clients out.
+
+    That is also true if a drain has let sticky clients in, because their errors are no reason to let all others in.
+    """
     has_ready_server = any(Admin.READY in server.admin_states for server in snapshot.app_servers)
     return is_in_downtime(snapshot) or (bool(list_downtime_holds(snapshot)) and not has_ready_server)
 
 
 def may_be_in_unread_downtime(snapshot: Snapshot) -> bool:
-    """All servers are in maintenance, and the holds cannot be read, as during a restore of the database."""
+    """Whether all servers are in maintenance, and the holds cannot be read, as during a restore of the database."""
     states = {state for server in snapshot.app_servers for state in server.admin_states}
     return bool(snapshot.holds_problem) and states == {Admin.MAINT}
 

@@ -17,7 +17,10 @@ BackendKey = tuple[str, str]
 
 
 def is_serving(server: AppServer, entry: PoolMember) -> bool:
-    """It passes its own health check, and answers clients of this backend as a regular server, with room for more."""
+    """Whether a server passes its own health check, and answers this backend's clients as a regular server.
+
+    It must also have room for more.
+    """
     is_used = entry.serving and not (entry.backup or entry.has_no_clients)
     return server.health is Health.UP and is_used and not is_faulty_or_full(server, entry)
 
@@ -27,7 +30,10 @@ def is_faulty_or_full(server: AppServer, entry: PoolMember) -> bool:
 
 
 def find_fault(server: AppServer, entry: PoolMember) -> Fault | None:
-    """A backend without successes shows nothing, so the errors that the same program gives in another one count."""
+    """Return the fault of a server in one backend, or None.
+
+    A backend without successes shows nothing, so the errors that the same program gives in another one count.
+    """
     if entry.fault or (entry.traffic and entry.traffic.served):
         return entry.fault
     for other in server.entries:
@@ -37,7 +43,7 @@ def find_fault(server: AppServer, entry: PoolMember) -> Fault | None:
 
 
 def is_reached_by_peer(server: AppServer, entry: PoolMember) -> bool:
-    """Another load balancer has it in service in this backend. Only then can a failed check blame this one."""
+    """Whether another load balancer has it in service in this backend. Only then can a failed check blame this one."""
     others = (other for other in server.known_pool_entries if other.balancer != entry.balancer)
     return any(other.backend == entry.backend and other.serving for other in others)
 
