@@ -222,6 +222,18 @@ async def test_a_server_is_not_added_while_its_line_has_another_address(site: Si
     assert (refusal.name, refusal.actual) == ("line of app/app4 on lb1", address)
 
 
+async def test_the_addition_of_a_server_whose_line_has_an_unknown_host_name_is_not_safe(site: Site) -> None:
+    site.write(HEAD + SERVERS)
+    site.restart()
+    site.write(f"{HEAD}{SERVERS}    server app4 former.invalid:{site.ports[3]} init-addr none\n")
+    async with site.open_console() as session:
+        await session.refresh_for_plan("add-server", "app4")
+        plan = await session.wait_for_plan("add-server", "app4", {})
+    [check] = [check for check in plan.checks if check.name == "line of app/app4 on lb1"]
+    assert not check.ok
+    assert "only the load balancer can resolve former.invalid" in check.actual
+
+
 async def test_a_server_is_not_added_while_its_line_makes_it_a_backup(site: Site) -> None:
     site.write(HEAD + SERVERS)
     site.restart()

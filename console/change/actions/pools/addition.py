@@ -1,6 +1,6 @@
 """The steps and lines that add a server to backends: at run time, or by a reload where only that can."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from msgspec.structs import replace
@@ -45,7 +45,7 @@ def draft_addition(snapshot: Snapshot, server: AppServer, wanted: Added, paramet
         checks=(
             *check_drains_are_kept(snapshot, server.name, {location.balancer for location in locations}),
             *_check_lines(snapshot, written),
-            *(_check_present_lines(snapshot, entries) if must_last(snapshot, parameters) else ()),
+            *(_check_present_lines(snapshot, server, entries) if must_last(snapshot, parameters) else ()),
             *reloads.check_reloads(snapshot, by_reload),
         ),
         risks=tuple(reloads.list_risks(snapshot, by_reload)),
@@ -161,7 +161,7 @@ def _check_lines(snapshot: Snapshot, locations: Sequence[BackendServer]) -> Iter
         yield Check(name=name, ok=False, actual=f"disabled by hand on {balancers}", expected="not disabled", fix=fix)
 
 
-def _check_present_lines(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
+def _check_present_lines(snapshot: Snapshot, server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
     """Yield a failed check for an existing line with another address or role, which the next reload would apply."""
     for entry in entries:
         location = entry.location
@@ -175,6 +175,14 @@ def _check_present_lines(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) ->
             yield Check(name=name, ok=False, actual=line.address, expected=entry.address, fix=fix)
         elif line.is_backup and backend.backup_option not in entry.options.split():
             yield Check(name=name, ok=False, actual="a backup", expected="a regular server", fix=fix)
+        elif not _names_host(line.address, (entry.address, find_host_name(snapshot, server.name))):
+            actual = f"not checked: only the load balancer can resolve {line.address}"
+            yield Check(name=name, ok=False, actual=actual, expected=entry.address, fix=fix, is_warning_only=True)
+
+
+def _names_host(written: str, addresses: Iterable[str]) -> bool:
+    """Whether the address of a line has the host of one of these addresses."""
+    return normalize_host(split(written)[0]) in {normalize_host(split(address)[0]) for address in addresses}
 
 
 def _is_other_address(written: str, wanted: str) -> bool:
