@@ -29,7 +29,7 @@ class ConsoleRecords(Immutable, kw_only=True):
 
     team: TeamBoard
     saved_layout: Layout
-    """That of the cluster file on disk, which is the one that colleagues compare with theirs."""
+    """The layout of the cluster file on disk, which is the one that colleagues compare with theirs."""
     own_run: str = ""
     """The unfinished run that the plan continues."""
     drill_history: DrillHistory | None = None
@@ -42,7 +42,7 @@ class Draft(Immutable, kw_only=True):
     """A plan before its grade, with all that a rule may read."""
 
     plan: Plan
-    """With the remarks of the earlier rules."""
+    """The plan, with the remarks of the earlier rules."""
     snapshot: Snapshot
     action: Action
     plugins: PluginInstances
@@ -94,7 +94,7 @@ class Skipped(Immutable):
 
 
 Remark = Check | str | Risk | Lead | Replacement | Refusal | Skipped
-"""A text is a note."""
+"""What a rule can say about a draft. A plain text is a note."""
 Rule = Callable[[Draft], Iterable[Remark]]
 
 

@@ -62,7 +62,10 @@ class EquivalentPlanner(Immutable, kw_only=True):
     """The cluster after the operations that are sent before this one."""
 
     def list_plans(self, op: Operation) -> Iterator[Plan]:
-        """None if the operation is in effect, or only restores the observed state. Raises PlanError."""
+        """Yield the new plans that would make this change. Raises PlanError.
+
+        There is none if the operation is in effect, or only restores the observed state.
+        """
         match op:
             case StartOrStopService():
                 yield from self._plan_stop(op.node) if op.stopped_service else self._plan_start(op.node)
@@ -87,7 +90,10 @@ class EquivalentPlanner(Immutable, kw_only=True):
         return self.planner(self.predicted, action, target, parameters or {})
 
     def _plan_stop(self, name: str) -> Iterator[Plan]:
-        """A node that has not begun to work may be stopped again, or a failed start could never be rolled back."""
+        """Yield the plan of `stop`, unless the node is stopped already.
+
+        A node that has not begun to work may be stopped again, or a failed start could never be rolled back.
+        """
         node = find_node(self.predicted, name)
         is_idle_balancer = not can_redirect_traffic(self.predicted, node) and is_down(self.predicted, name)
         if node.service_state is ServiceState.STOPPED or is_idle_balancer:
@@ -117,7 +123,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
             yield Plan(title=self.plan.title, checks=check_handover(self.predicted, predicted), impact=impact)
 
     def _plan_admin_state(self, op: SetAdminState) -> Iterator[Plan]:
-        """The actions have the names of the states."""
+        """Yield the plan of `drain`, `maint` or `ready` for each state that the operation would change."""
         actions: dict[str, bool] = {}
         for location, state in op.states:
             predicted = find_pool_member(self.predicted, location)
@@ -143,7 +149,7 @@ class EquivalentPlanner(Immutable, kw_only=True):
             )
 
     def _keep_balancers_unread(self) -> Snapshot:
-        """The predicted cluster, but a load balancer that the run has yet to start cannot be checked."""
+        """Return the predicted cluster, with the load balancers that the run has yet to start as they are now."""
         unread = {balancer.name: balancer for balancer in self.observed.balancers if balancer.health is not Health.UP}
         return replace(self.predicted, balancers=tuple(unread.get(b.name, b) for b in self.predicted.balancers))
 
@@ -185,7 +191,10 @@ class EquivalentPlanner(Immutable, kw_only=True):
         )
 
     def _plan_vote(self, op: Reconfigure) -> Plan:
-        """One more working voter takes nothing away, but the other voters may have changed during its sync."""
+        """Return a plan with the checks and the impact of a new vote.
+
+        One more working voter takes nothing away, but the other voters may have changed during its sync.
+        """
         voters = sum(config.votes for config in op.after)
         checks = (check_voter_limit(op.after), *check_write_concern(self.observed.replica_set, op.after))
         was_safe = self.plan.impact.grade is SafetyGrade.SAFE
@@ -197,7 +206,10 @@ class EquivalentPlanner(Immutable, kw_only=True):
         return Plan(title=self.plan.title, checks=checks, impact=impact)
 
     def _plan_size(self, op: Resize) -> Iterator[Plan]:
-        """The size of a stopped service does no harm; its stop has been judged."""
+        """Yield the plan of `resize` for a running service.
+
+        The size of a stopped service does no harm; its stop has been judged.
+        """
         is_stopped = find_node(self.predicted, op.node).service_state is ServiceState.STOPPED
         sizes = {"memory": op.size.memory_bytes, "cpus": op.size.cpus}
         parameters = {name: value for name, value in sizes.items() if value}

@@ -18,7 +18,10 @@ from console.cluster.snapshot.questions import (
 
 
 def list_host_inspections(plan: Plan) -> list[Question]:
-    """A plan without steps is tested too: on the wrong machine, a stopped service seems to run already."""
+    """Return the tests on hosts that this plan needs.
+
+    A plan without steps is tested too: on the wrong machine, a stopped service seems to run already.
+    """
     questions = list(list_step_inspections(plan.steps))
     if find_action(plan.action).reads_target_machine:
         questions.insert(0, MachineQuestion(plan.target))
@@ -34,12 +37,12 @@ def list_host_inspections(plan: Plan) -> list[Question]:
 
 
 def make_new_server_question(plan: Plan) -> AccessQuestion | None:
-    """Which database the application server uses that this plan adds; None for any other plan."""
+    """Return the question which database a server uses that this plan adds; None for any other plan."""
     adds_server = bool(plan.steps) and find_action(plan.action).new_node_role == "app"
     return AccessQuestion(query=AccessQuery(new_server=plan.target)) if adds_server else None
 
 
 def list_questions(plan: Plan) -> list[Question]:
-    """All that the plan depends on, each once."""
+    """Return all questions on which the plan depends, each once."""
     own = find_action(plan.action).list_questions(plan.target, plan.parameters)
     return list(dict.fromkeys([*own, *list_host_inspections(plan)]))

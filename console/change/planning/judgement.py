@@ -107,7 +107,10 @@ def has_impact_ahead(plan: Plan, steps: Sequence[Step]) -> bool:
 
 
 def _predict_step(snapshot: Snapshot, step: Step) -> Snapshot:
-    """A server that is still starting is healthy after the step that waits for that, or no later step is sent."""
+    """Return the snapshot after a step.
+
+    A server that is still starting is healthy after the step that waits for that, or no later step is sent.
+    """
     if step.op.is_wait and isinstance(step.proof, ServerHealthy):
         return simulate_node_started(snapshot, step.proof.server)
     return step.op.predict_snapshot(snapshot)
@@ -121,7 +124,7 @@ def _plan_again(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> Plan | 
 
 
 def _assess_from_start(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> Iterator[Impact]:
-    """Rule 5: the impact of the run's action if its server had the states from before the run."""
+    """Yield the impact that the run's action would have if its server had the states from before the run (rule 5)."""
     if plan.impact.is_harmless:
         return
     restored = snapshot
@@ -133,7 +136,7 @@ def _assess_from_start(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> 
 
 
 def _assess_lost_cure(plan: Plan, operations: Sequence[Operation], snapshot: Snapshot) -> Iterator[Impact]:
-    """Rule 6: the outage that would continue after these operations of a rollback."""
+    """Yield the impact of the outage that would continue after these operations of a rollback (rule 6)."""
     server = snapshot.find_app_server(plan.target)
     undoes_start = plan.effect.returns_to_service and any(op.stopped_service for op in operations)
     if undoes_start and server and server.health is Health.UP and not measure_redundancy(snapshot).servers_up:
@@ -141,13 +144,16 @@ def _assess_lost_cure(plan: Plan, operations: Sequence[Operation], snapshot: Sna
 
 
 def _speaks_for(own: Plan, op: Operation) -> bool:
-    """Rule 1. A step-down counts as the same operation although another successor may be expected now."""
+    """Whether the new plan could run, and has this operation too (rule 1).
+
+    A step-down counts as the same operation although another successor may be expected now.
+    """
     has_operation = any(step.op == op or (step.op.moves_primary and op.moves_primary) for step in own.main_steps)
     return has_operation and not own.blocking_checks
 
 
 def _check_work_is_moved(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """Rule 3, for each role of the node."""
+    """Yield a failed check if the node still has work in any of its roles (rule 3)."""
     if work := list(list_work(snapshot, name)):
         fix = f"close this run and use `stop {name}`, which first hands over to other nodes"
         actual = f"no, {' and '.join(work)}"

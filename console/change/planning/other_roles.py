@@ -7,7 +7,7 @@ from console.cluster.snapshot.machines import NOUN_BY_ROLE, list_machines, list_
 
 
 def suggest_node_of_same_machine(snapshot: Snapshot, action: Action, target: str) -> str:
-    """The message of an error; empty if the target is on no known machine, or if each machine has one role."""
+    """Return the message for such a target; empty if it is on no known machine, or if each machine has one role."""
     if not list_shared_machines(snapshot.nodes):
         return ""
     machine = next((m for m in list_machines(snapshot.nodes) if target == m.name or target in m.node_names), None)

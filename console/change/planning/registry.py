@@ -54,11 +54,11 @@ ACTIONS: tuple[Action, ...] = (
     force_reconfigure.ACTION,
 )
 WORK_ACTIONS = {action.name: action for action in (run_command.ACTION, copy_file.COPY_ACTION, copy_file.RESTORE_ACTION)}
-"""Those that plan the commands and copies of runbooks, by name. They are not offered."""
+"""The actions that plan the commands and copies of runbooks, by name. They are not offered."""
 
 
 def find_action(name: str) -> Action:
-    """Also one of WORK_ACTIONS. Raises PlanError with the closest name."""
+    """Return the action with this name, also one of WORK_ACTIONS. Raises PlanError with the closest name."""
     if name in WORK_ACTIONS:
         return WORK_ACTIONS[name]
     by_name = {action.name: action for action in ACTIONS}

@@ -41,15 +41,18 @@ lazy from console.change.repair.search import RepairSearch
 
 MAX_FAULTS = 5
 SEARCH_INTERVAL = timedelta(seconds=2)
-"""While the same findings and answers last. Counters change with every snapshot, and can change a grade."""
+"""The time between two searches while the findings and answers stay the same.
+
+Counters change with every snapshot, and can change a grade.
+"""
 MIN_INSPECTION_INTERVAL_S = 10.0
 MAX_INSPECTION_INTERVAL_S = 300.0
 INSPECTIONS_PER_AGE = 6
-"""The interval grows with the age of the faults, because nobody may be working on them."""
+"""The age of the faults, divided by this, is the interval of inspections: nobody may be working on old faults."""
 MAX_ATTEMPT_AGE = timedelta(minutes=30)
-"""Without a recording, a new console does not know when a fault began, and counts the runs of this time as attempts."""
+"""The age up to which runs count as attempts, if a new console has no recording of when the fault began."""
 MIN_HEALTHY_TIME = timedelta(seconds=30)
-"""A fault that returns sooner was not repaired."""
+"""How long the cluster must be without faults. A fault that returns sooner was not repaired."""
 JOURNAL_RECORD_COUNT = 300
 ONE_SHOT_TIMEOUT_S = 5.0
 
@@ -76,7 +79,7 @@ class RepairAdvisor:
         self._state_dir = state_dir
         self._tasks = tasks
         self._own_attempts: dict[str, Attempt] = {}
-        """By run."""
+        """The attempts in this console's journal, by run."""
         self._opened_at = datetime.now(UTC)
         self._has_read_recording = False
         self._fault_at = self._opened_at
@@ -92,14 +95,14 @@ class RepairAdvisor:
         self._exited_nodes: set[str] = set()
         self._unanswered_hosts: set[str] = set()
         self._unhealthy_at: dict[str, datetime] = {}
-        """By server or member."""
+        """When each server or member was last seen unhealthy."""
         self._hung_servers: set[str] = set()
         self._lost_primary = LostPrimaryTracker()
 
     def note_run(
         self, run: str, plan: Plan, outcome: Outcome, *, has_service_exited: bool, stopped_after_step: int | None = None
     ) -> None:
-        """A run of this console has ended."""
+        """Note that a run of this console has ended, as an attempt to repair."""
         self._changed_at = datetime.now(UTC)
         self._own_attempts[run] = Attempt(
             action=plan.action,
@@ -130,7 +133,10 @@ class RepairAdvisor:
             self._healthy_at = recorded.at
 
     async def _read_journal(self) -> None:
-        """Runs without the lease are known only to the journal. If it cannot be read, the shared runs must do."""
+        """Add the runs in the journal to the attempts.
+
+        Runs without the lease are known only to the journal. If it cannot be read, the shared runs must do.
+        """
         with suppress(JournalError):
             records = await asyncio.to_thread(read_newest_records, None, self._state_dir, JOURNAL_RECORD_COUNT)
             for run in list_begun_runs(records):
@@ -194,7 +200,9 @@ class RepairAdvisor:
         self._noticed_at = {subject: now for _, subject in keys} | self._noticed_at
 
     def _request_reads(self, searches: list[RepairSearch], snapshot: Snapshot, age_s: float) -> None:
-        """Services are read rarely, so that of each target is read once for these faults.
+        """Ask the hosts what the plans need, and read the service of each target once for these faults.
+
+        Services are otherwise read rarely.
 
         It is read again when its port begins or ceases to refuse connections, or its host to answer the checks: its
         program or its host has changed.
@@ -216,7 +224,10 @@ class RepairAdvisor:
             )
 
     def _search(self, snapshot: Snapshot) -> list[RepairSearch]:
-        """Set `repairs`. The age of the data refuses nothing, because a plan that is opened reads it again."""
+        """Search for the steps, and set `repairs`.
+
+        Old data refuses nothing, as a plan that is opened reads it again.
+        """
         try:
             attempts = self._list_attempts(snapshot)
             answers = tuple(i if i.age_s is None else replace(i, age_s=0.0) for i in snapshot.inspections)

@@ -13,7 +13,7 @@ from console.config.locations import BUNDLED_RUNBOOKS_DIR
 
 
 def list_last_resorts(lost: tuple[str, ...], snapshot: Snapshot) -> Iterator[tuple[Runbook, dict[str, str]]]:
-    """Each runbook with the values of its parameters."""
+    """Yield each runbook that can give up these lost members, with the values of its parameters."""
     if not all(map(snapshot.find_member, lost)):
         return
     if snapshot.replica_set.primary:

@@ -33,7 +33,7 @@ from console.cluster.snapshot.services import list_service_nodes
 
 NO_GAIN = Gain()
 SMALLEST_GAIN = Gain(total=1)
-"""That of a standby that may not take the address by itself, but to which it can then be moved."""
+"""The gain of a standby that may not take the address by itself, but to which it can then be moved."""
 
 
 def find_repairs(searches: Sequence[RepairSearch], snapshot: Snapshot, attempts: Attempts) -> list[Repair]:
@@ -47,14 +47,17 @@ def find_repairs(searches: Sequence[RepairSearch], snapshot: Snapshot, attempts:
 
 
 def _must_wait_for_readings(repairs: Sequence[Repair], attempts: Attempts) -> bool:
-    """A node has just failed or returned, and the model may still have its former state."""
+    """Whether a node has just failed or returned, so that the model may still have its former state."""
     return bool(repairs and repairs[0].is_wait and (attempts.new_subjects or attempts.recovered_nodes))
 
 
 def _find_remedy(
     outage: Outage, searches: Sequence[RepairSearch], snapshot: Snapshot, attempts: Attempts
 ) -> Repair | None:
-    """If an unfinished run refuses all that would help, it is the first of these, without a grade."""
+    """Return the accepted step that restores most; None if none helps.
+
+    If an unfinished run refuses all that would help, the first of these is returned, without a grade.
+    """
     rated = []
     for search, step in _list_competitors(outage, searches, snapshot, attempts):
         if (plan := search.preview_plan(step)) and (gain := _measure_gain(outage, plan, search, snapshot)) > NO_GAIN:
@@ -86,7 +89,10 @@ def _list_competitors(
 
 
 def _measure_gain(outage: Outage, plan: Plan, search: RepairSearch, snapshot: Snapshot) -> Gain:
-    """A start or a reload is taken to repair its node, and a step-down the servers that could not find the Primary."""
+    """Return what clients gain by this plan.
+
+    A start or a reload is taken to repair its node, and a step-down the servers that could not find the Primary.
+    """
     repaired: set[str] = set()
     for op in (step.op for step in plan.steps):
         if name := op.started_service or op.reloaded_service:

@@ -25,7 +25,7 @@ COMPARISON_WINDOW_S = 180.0
 MIN_COMPARISON_WINDOW_S = 3 * SAMPLE_INTERVAL_S
 """Shortest period that can be compared."""
 LATENCY_MARGIN_MS = 20.0
-"""A smaller rise is ignored."""
+"""The rise of the latency below which it is ignored."""
 
 
 class ChangeVerdict(StrEnum):
@@ -103,7 +103,10 @@ def is_change_to_blame(report: PostChangeReport, snapshot: Snapshot) -> bool:
 
 
 def _has_member_returned(report: PostChangeReport, snapshot: Snapshot) -> bool:
-    """A reboot can end the stop of a member, and then there is nothing left to roll back."""
+    """Whether the member that the reversal would return is up again.
+
+    A reboot can end the stop of a member, and then there is nothing left to roll back.
+    """
     if report.reversal is None or not find_action(report.reversal.action).effect.returns_to_service:
         return False
     member = snapshot.find_member(report.reversal.target)
@@ -111,7 +114,10 @@ def _has_member_returned(report: PostChangeReport, snapshot: Snapshot) -> bool:
 
 
 def _count_announced_elections(plan: Plan, before: Snapshot) -> int:
-    """The member with the highest priority becomes Primary again when it returns, as its plan says."""
+    """Return how many later elections the plan has announced: 1 or 0.
+
+    The member with the highest priority becomes Primary again when it returns, as its plan says.
+    """
     member = before.find_member(plan.target)
     moves_primary = any(step.op.moves_primary for step in plan.steps)
     if member is None or not (moves_primary or plan.effect.stops_service or plan.effect.returns_to_service):

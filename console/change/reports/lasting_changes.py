@@ -21,7 +21,7 @@ RESUME_HINT = "until you resume or roll back this run: press u after the next st
 
 
 def read_lasting_changes(journal: Journal | None, folder: Path, snapshot: Snapshot) -> tuple[str, ...]:
-    """Like `list_lasting_changes`, from the open journal, or else from that in the folder. Raises JournalError."""
+    """Read the lines of `list_lasting_changes` from the open journal, or else from the folder. Raises JournalError."""
     records = read_newest_records(journal, folder)
     stopped = {run.run_id for run in list_unfinished_runs(records) if run.outcome is Outcome.PARTIAL}
     return list_lasting_changes(list_past_changes(records), snapshot, stopped)

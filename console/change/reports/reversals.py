@@ -11,7 +11,7 @@ class ReversalStack:
 
     def __init__(self) -> None:
         self._stack: list[ReverseAction] = []
-        """The newest last."""
+        """The reversals, with the newest last."""
         self._last_run: Run | None = None
         """The newest change that has been noted."""
 

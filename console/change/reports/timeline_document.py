@@ -25,7 +25,7 @@ def render_markdown(cluster: str, incidents: Sequence[Incident], now: datetime, 
 def export_timeline(
     folder: Path, cluster: str, incidents: Sequence[Incident], now: datetime | None, since: str
 ) -> Path:
-    """Write it as Markdown to the state directory, readable by its owner only; return the path. Raises OSError."""
+    """Write the timeline to the state directory, readable by its owner only, and return the path. Raises OSError."""
     now = now or datetime.now(UTC)
     name = to_file_name(cluster)
     path = folder / f"timeline-{name}-{now:%Y%m%dT%H%M%SZ}.md"

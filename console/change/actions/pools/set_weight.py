@@ -36,7 +36,7 @@ PARAMETERS = (
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """In all backends or in none; weight 0 needs another server in service, like a drain."""
+    """Plan the new weight, in all backends or in none. Weight 0 needs another server in service, like a drain."""
     server = pool.find_server(snapshot, target)
     wanted = int(parameters["weight"])
     change = draft_pool_change(snapshot, server, Weighted(wanted), parameters)
@@ -52,7 +52,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def read_current_values(snapshot: Snapshot, target: str, _: Mapping[str, ParameterValue]) -> CurrentParameterValues:
-    """Its weight, and that of the others; where its weights differ, the lowest one."""
+    """Return the server's weight, or its lowest if they differ, with that of the others in the hint."""
     pools = pool.find_server(snapshot, target).entries
     weights = sorted({entry.weight for entry in pools})
     if not weights:

@@ -63,7 +63,10 @@ def check_all_versions(snapshot: Snapshot, version: str) -> Check:
 
 
 def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
-    """Every member is healthy, and can start this version on its data and its kernel; some may run it already."""
+    """Check that every member is healthy, and can start this version on its data and its kernel.
+
+    Some may run it already.
+    """
     name = f"upgrade to {version}"
     if problem := next(_list_obstacles(snapshot, version), ""):
         fix = suggest_set_fix(snapshot.replica_set, otherwise="upgrade one series at a time")

@@ -28,7 +28,10 @@ class StepDown(Immutable, Operation, tag="StepDown"):
     catch_up_timeout_s: int = field(name="catch_up_s")
     term: int
     sync_source_overrides: tuple[tuple[str, str], ...] = field(name="follow", default=())
-    """(member, sync source) to set before the step-down, so that a majority replicates from the new Primary at once."""
+    """The (member, sync source) pairs that are set before the step-down.
+
+    With them, a majority replicates from the new Primary at once.
+    """
 
     async def apply(self, plugins: PluginInstances) -> None:
         """Send the command once; a lost answer raises Unclear, and the command is never repeated."""

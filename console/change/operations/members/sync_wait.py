@@ -54,7 +54,10 @@ def evaluate_sync(snapshot: Snapshot, name: str, member: Member | None, since_s:
 
 
 def evaluate_unplanned_sync(snapshot: Snapshot, member: Member, since_s: float) -> ProofResult:
-    """For a member that is in its initial sync after a start: it had not finished one, or its data is gone."""
+    """Return the progress of an initial sync that follows a start.
+
+    The member had not finished one, or its data is gone.
+    """
     result = evaluate_sync(snapshot, member.name, member, since_s, f"run `resync {member.name}`")
     return replace(result, is_copying=not result.is_permanent_failure)
 
@@ -115,7 +118,10 @@ def _explain_impossible(snapshot: Snapshot, member: Member, since_s: float, stal
 
 
 def _has_exited(snapshot: Snapshot, member: Member) -> bool:
-    """Its port is closed, no member has heard of it for a while, and nothing is about to start it."""
+    """Whether the member's mongod has ended.
+
+    Its port is then closed, no member has heard of it for a while, and nothing is about to start it.
+    """
     if classify(member.reason).code is not ReasonCode.CONNECTION_REFUSED or not is_unreachable_by_all(member):
         return False
     node = snapshot.find_node(member.name)

@@ -86,7 +86,10 @@ class ServesTraffic(Immutable, Proof, tag="Serves"):
         return failure or ProofResult(True, self.description)
 
     def is_confirmed_by_requests(self, snapshot: Snapshot) -> bool:
-        """True unless it is a backup, which gets none of them, or has an agent, which may still take it out."""
+        """Whether successful requests can confirm the server.
+
+        They cannot for a backup, which gets none of them, or if it has an agent, which may still take it out.
+        """
         server = snapshot.find_app_server(self.server)
         return server is not None and not any(entry.backup or entry.agent for entry in server.entries)
 

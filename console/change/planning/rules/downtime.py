@@ -98,9 +98,10 @@ def _find_client_risk(snapshot: Snapshot, plan: Plan) -> Risk | None:
 
 
 def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str:
-    """Empty if there is none. While some servers are in regular service, it concerns only those that it holds.
+    """Return a clause on the planned downtime that concerns this plan; empty if there is none.
 
-    It also concerns a new server, which the update has left out.
+    While some servers are in regular service, a downtime concerns only those that it holds, and a new server, which
+    the update has left out.
     """
     holds = list_downtime_holds(snapshot)
     if has_server_in_regular_service(snapshot) and plan.effect is not Effect.ADD:
@@ -111,7 +112,10 @@ def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str:
 
 
 def _may_let_clients_in(snapshot: Snapshot, plan: Plan, op: Operation) -> bool:
-    """A drain does so only after maintenance, because sticky clients then return."""
+    """Whether this operation may let clients reach a server.
+
+    A drain does so only after maintenance, because sticky clients then return.
+    """
     if op.new_admin_state is Admin.DRAIN:
         server = snapshot.find_app_server(plan.target)
         return plan.effect is Effect.DRAIN and server is not None and Admin.MAINT in server.admin_states

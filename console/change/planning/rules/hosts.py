@@ -11,7 +11,7 @@ from console.change.values.plan import merge_checks
 
 
 def check_hosts_of_steps(draft: Draft) -> Iterator[Remark]:
-    """The results of their tests. A mismatch comes first, because it may explain other failures."""
+    """Yield the results of the tests on the hosts. A mismatch comes first, because it may explain other failures."""
     snapshot = draft.snapshot
     steps = draft.plan.steps
     found = check_inspections(snapshot, list_host_inspections(draft.plan), steps)

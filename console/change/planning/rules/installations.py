@@ -93,7 +93,10 @@ def _assume_wrong_key(plan: Plan, problem: str) -> Iterator[Remark]:
 
 
 def _describe_outdated_version(snapshot: Snapshot, own: Installation) -> str:
-    """Empty unless it is older than that of every server in service, as on a spare that an update has left out."""
+    """Return the risk that its version is older than that of every server in service; empty if it is not.
+
+    That is so on a spare that an update has left out.
+    """
     serving = {server.name for server in snapshot.app_servers if Admin.READY in server.admin_states} - {own.node}
     versions = list(filter(None, (_find_version(each) for each in snapshot.installations if each.node in serving)))
     version = _find_version(own)
@@ -107,7 +110,7 @@ def _list_numbers(version: str) -> list[int]:
 
 
 def _find_version(installation: Installation) -> str:
-    """Empty if it was not read."""
+    """Return the version of an installation; empty if it was not read."""
     return next((item.value for item in installation.items if item.kind is ComparedItemKind.VERSION), "")
 
 

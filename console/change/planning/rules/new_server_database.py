@@ -24,7 +24,10 @@ from console.cluster.snapshot.machines import list_neighbours
 
 
 def check_database_of_new_server(draft: Draft) -> Iterator[Remark]:
-    """No check if no server can be asked, or if none has a connection string in the files of [application]."""
+    """Check that a new server's connection string names the replica set.
+
+    There is no check if no server can be asked, or if none has a connection string in the files of [application].
+    """
     snapshot = draft.snapshot
     name = draft.plan.target
     question = make_new_server_question(draft.plan)

@@ -29,7 +29,10 @@ MIN_SAFE_SERVERS = 2
 
 
 def require_managed_balancer(draft: Draft) -> Iterator[Refusal]:
-    """Weights and the list of servers belong to the load balancer's owner. Without flags, so do the states."""
+    """Refuse an action that needs a managed load balancer, if it is not managed.
+
+    Weights and the list of servers belong to the load balancer's owner. Without flags, so do the states.
+    """
     balancer = draft.snapshot.unmanaged_balancer
     action = draft.action
     if balancer is None or action.unmanaged_fix is None or (balancer.plugin and SetsAdmin in action.capabilities):
@@ -46,7 +49,7 @@ def warn_of_unlisted_holder(draft: Draft) -> Iterator[Risk]:
 
 
 def warn_of_unseen_clients(draft: Draft) -> Iterator[Remark]:
-    """The servers that the model does not count, if the plan leaves too few others to be safe without them."""
+    """Warn of servers that the model does not count, if the plan leaves too few others to be safe without them."""
     snapshot = draft.snapshot
     if not any(server.unseen_clients_reason for server in snapshot.app_servers):
         return

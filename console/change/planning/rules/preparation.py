@@ -27,7 +27,10 @@ PEERS_BY_ROLE = {"member": "members", "app": "servers"}
 
 
 def check_preparation(draft: Draft) -> Iterator[Remark]:
-    """The check replaces those whose failures it explains. Missing permissions alone are only a warning."""
+    """Yield the check of an unprepared host, in place of those that it explains.
+
+    Missing permissions alone only warn.
+    """
     snapshot = draft.snapshot
     plan = draft.plan
     role = draft.action.new_node_role
@@ -72,7 +75,10 @@ def _describe_corrections(node: Node, found: Preparation) -> Iterator[Remark]:
 
 
 def _compare_member(snapshot: Snapshot, node: Node, found: Preparation | None) -> tuple[Preparation, list[Check]]:
-    """With the checks that it explains. A member of another set gets no lines: they would take it from there."""
+    """Return how a new member differs from its peers, with the checks that this explains.
+
+    A member of another set gets no lines: they would take it from there.
+    """
     spare = next((spare for spare in snapshot.spare_members if spare.name == node.name), None)
     if found is None or spare is None or spare.set_name:
         return Preparation(), []
@@ -96,7 +102,10 @@ def _describe_process(spare: SpareMember) -> tuple[str, ...]:
 
 
 def _compare_server(snapshot: Snapshot, node: Node, found: Preparation | None) -> tuple[Preparation, list[Check]]:
-    """Only keys are copied, and only if the other servers agree: other files may differ on purpose."""
+    """Return how a new server differs from its peers, with the checks that this explains.
+
+    Only keys are copied, and only if the other servers agree: other files may differ on purpose.
+    """
     own = snapshot.find_installation(node.name)
     failed = [check for check in check_items(snapshot, own) if not check.ok] if own else []
     if all(check.is_warning_only for check in failed):

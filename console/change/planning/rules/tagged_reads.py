@@ -25,7 +25,7 @@ PLACE_KEY_PATTERN = re.compile(
     re.IGNORECASE,
 )
 MIN_LABELLED_MEMBERS = 3
-"""If this many members all have their own value for a key, the key only tells them apart."""
+"""The number of members from which a key only tells them apart, if each has its own value for it."""
 FALLBACK_FIX = "give another secondary such a tag, or let those clients use secondaryPreferred"
 
 
@@ -82,7 +82,7 @@ def _describe_loss(tags: set[Tag], final_tags: set[Tag]) -> str:
 
 
 def _suggest_successor(snapshot: Snapshot, plan: Plan) -> str:
-    """Empty if no other successor would keep the tags."""
+    """Return the fix that names a successor with which the tags stay; empty if there is none."""
     if find_step_down(plan.steps) is None:
         return ""
     replica_set = snapshot.replica_set

@@ -30,7 +30,10 @@ def check_team(draft: Draft) -> Iterator[Check]:
 
 
 def _check_team_is_known(plan: Plan, snapshot: Snapshot, board: TeamBoard) -> Iterator[Check]:
-    """Holds and runs that were not read may be anything. Without a store there are none, so no name is asked for."""
+    """Warn if the holds or runs of other operators are unknown.
+
+    Holds and runs that were not read may be anything. Without a store there are none, so no name is asked for.
+    """
     if not board.has_lease_store:
         if plan.steps and plan.effect.returns_to_service:
             value = "not checked: this cluster stores none, because it has no replica set or no lease"

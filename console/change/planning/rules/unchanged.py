@@ -38,7 +38,7 @@ def check_purpose_holds(draft: Draft) -> Iterator[Check]:
 
 
 def _check_running_node(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """`start` promises a node that works, and not only a service that runs."""
+    """Yield a failed check if a running node does not work: `start` promises more than a service that runs."""
     server = snapshot.find_app_server(name)
     for role in (server, snapshot.find_member(name), snapshot.find_balancer(name)):
         if role and role.health is Health.DOWN:
@@ -78,7 +78,7 @@ def _list_obstacles(server: AppServer) -> Iterator[tuple[str, str]]:
 
 
 def _check_addresses(snapshot: Snapshot, name: str) -> Iterator[Check]:
-    """An address that no load balancer has was not moved anywhere."""
+    """Yield a failed check for each of its addresses that no load balancer has: that was not moved anywhere."""
     for shared in list_lost_addresses(snapshot):
         if any(host.node == name for host in shared.hosts):
             fix = "start a load balancer that can take it; `check` names the next step"
