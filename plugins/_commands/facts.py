@@ -16,19 +16,25 @@ UPDATE_COMMANDS = {
     "yum": "yum clean expire-cache && yum update -y --setopt='*.skip_if_unavailable=False'",
     "zypper": "zypper --non-interactive refresh && zypper --non-interactive update",
 }
-"""Each reads new lists, installs kernels too, asks nothing, keeps edited files, and fails at an unread repository."""
+"""The command that updates all packages, for each package manager.
+
+Each reads new lists, installs kernels too, asks nothing, keeps edited files, and fails at an unread repository.
+"""
 CUT_MARK = "[cut] "
-"""The supervisor writes it where it has dropped the beginning of a long output."""
+"""The mark that the supervisor writes where it has dropped the beginning of a long output."""
 CUT_LINE_NOTE = "(a line of more than 1 MiB is not shown)"
 SYSTEM_SCRIPT = """
 cat /proc/sys/kernel/random/boot_id && echo "$WATCHKEEPER_LAB_NODE" || exit
 grep -qs '^PLATFORM_ID="*platform:al20' /etc/os-release && exit
 for name; do command -v "$name" || true; done"""
-"""Amazon Linux 2023 gets no proposal: it is locked to its release, so only `--releasever` finds its updates."""
+"""Prints the boot ID, the name of the lab's node, and the paths of the installed package managers.
+
+Amazon Linux 2023 gets no proposal: it is locked to its release, so only `--releasever` finds its updates.
+"""
 
 
 class HostFact(Fact[CommandHost]):
-    """All but the rights of the operator."""
+    """The facts about a host that runs commands, except for the rights of the operator."""
 
     def make_argv(self) -> Sequence[str]:
         return "sh", "-c", SYSTEM_SCRIPT, "sh", *UPDATE_COMMANDS

@@ -27,10 +27,13 @@ PATTERNS_BY_PART = {
 }
 SECTION_PATTERN = re.compile(r"^== (.+)\n", re.MULTILINE)
 APT_PATTERN = re.compile(r"^(?:Inst|Conf) ([^\s:]+)\S* (?:\[\S+\] )?\((\S+)", re.MULTILINE)
-"""A package that a failed patch has not configured has only a line `Conf`."""
+"""Matches the name and the version of a package in a dry run of apt.
+
+A package that a failed patch has not configured has only a line `Conf`.
+"""
 APT_KEPT_BACK_PATTERN = re.compile(r"^The following .* (?:kept back|phasing):\n((?: .*\n)+)", re.MULTILINE)
 DNF_PATTERN = re.compile(r"^(\S+)\.\w+\s+(\d\S*-\S+)\s+\S+ *$", re.MULTILINE)
-"""A long name has a line of its own."""
+"""Matches the name and the version of an update that dnf lists. A long name has a line of its own."""
 ZYPPER_PATTERN = re.compile(r'<(?:update|solvable) (?=[^>]*\bname="([^"]+)")(?=[^>]* edition="([^"]+)")')
 ZYPPER_NEW_PATTERN = re.compile(r"<to-install>(.*?)</to-install>", re.DOTALL)
 ZYPPER_LOCK_PATTERN = re.compile(r"<name>([^<]+)</name>")
@@ -38,7 +41,7 @@ MAX_NAMED_REASONS = 3
 
 
 class InstalledPackages(Fact[frozenset[str]]):
-    """Each as `name version`. A kernel can be installed in several versions."""
+    """The installed packages, each as `name version`. A kernel can be installed in several versions."""
 
     def make_argv(self) -> Sequence[str]:
         return "sh", "-c", INSTALLED_SCRIPT
@@ -50,7 +53,7 @@ class InstalledPackages(Fact[frozenset[str]]):
 
 
 class PendingUpdates(Fact[tuple[PendingUpdate, ...]]):
-    """By the lists that the host has now, without a request to a repository."""
+    """The pending updates according to the lists that the host has now, without a request to a repository."""
 
     needs_root = True
     installed: frozenset[str]
@@ -85,27 +88,36 @@ type Reader = Callable[[dict[str, str]], Listing]
 
 
 def _read_apt(sections: dict[str, str]) -> Listing:
-    """What would be installed without holds and phasing is held, also if it only depends on a held package."""
+    """Parse the updates that apt lists.
+
+    What would be installed without holds and phasing is held, also if it only depends on a held package.
+    """
     kept_back = " ".join(APT_KEPT_BACK_PATTERN.findall(sections["installable"]))
     held = {name for name, _ in APT_PATTERN.findall(sections["without holds"])} | _split_names(sections["holds"])
     return dict(APT_PATTERN.findall(sections["installable"])), held, _split_names(kept_back)
 
 
 def _read_dnf(sections: dict[str, str], installed: Collection[str]) -> Listing:
-    """dnf fails at an update that it cannot install, or it leaves it pending. So none is known to be blocked."""
+    """Parse the updates that dnf or yum lists.
+
+    None is known to be blocked: dnf fails at an update that it cannot install, or it leaves it pending.
+    """
     without_holds = set(_list_dnf_versions(sections["without holds"], installed))
     return _list_dnf_versions(sections["installable"], installed), without_holds, without_holds
 
 
 def _list_dnf_versions(output: str, installed: Collection[str]) -> dict[str, str]:
-    """The upgrades, and the packages that replace others. dnf lists the latter also if they are installed."""
+    """Return the versions of the upgrades, and of the new packages that replace others.
+
+    dnf lists the latter also if they are installed.
+    """
     upgrades, _, replacements = output.partition("Obsoleting Packages")
     new = {name: version for name, version in DNF_PATTERN.findall(replacements) if name not in installed}
     return new | dict(DNF_PATTERN.findall(upgrades))
 
 
 def _read_zypper(sections: dict[str, str]) -> Listing:
-    """Only its dry run has a package that replaces another."""
+    """Parse the updates that zypper lists. Only its dry run shows a package that replaces another."""
     known = {name for name, _ in ZYPPER_PATTERN.findall(sections["without holds"])}
     locks = ZYPPER_LOCK_PATTERN.findall(sections["holds"])
     new = "".join(ZYPPER_NEW_PATTERN.findall(sections["dry run"]))
@@ -117,7 +129,7 @@ def _read_zypper(sections: dict[str, str]) -> Listing:
 
 
 def _split_names(text: str) -> set[str]:
-    """Without their architectures."""
+    """Return the package names in a text, without their architectures."""
     return {word.partition(":")[0] for word in text.split()}
 
 
@@ -130,7 +142,7 @@ def _drop_epoch(version: str) -> str:
 
 
 class RebootNeed(Fact[Verification | None]):
-    """It passes if no tool of the system asks for a reboot; None if the host has no such tool."""
+    """The check that no tool of the system asks for a reboot; None if the host has no such tool."""
 
     needs_root = True
 
@@ -149,7 +161,10 @@ class RebootNeed(Fact[Verification | None]):
 
 
 def _list_reboot_reasons(output: str) -> Iterator[str]:
-    """The services that the run has stopped are not among them, because they have no process."""
+    """Yield the reasons for a reboot in the output of a tool.
+
+    The services that the run has stopped are not among them, because they have no process.
+    """
     if re.search(r"^NEEDRESTART-KSTA: [23]", output, re.MULTILINE):
         yield "the kernel"
     if re.search(r"^NEEDRESTART-UCSTA: 2", output, re.MULTILINE):

@@ -31,7 +31,7 @@ START_SCRIPT = load_script(__file__, "start.sh")
 UNITS_SCRIPT = load_script(__file__, "keep_stopped.sh")
 SUPERVISOR_SCRIPT = UNITS_SCRIPT + load_script(__file__, "supervise.sh")
 REMOVE_SCRIPT = UNITS_SCRIPT + 'name=${1##*/}; release_units; rm -rf -- "$1"'
-"""A supervisor that was killed has not released its units."""
+"""Removes the folder of a command. It first releases the units, which a killed supervisor has not done."""
 LOCK_SCRIPT = load_script(__file__, "wait_for_lock.sh")
 ZYPPER_FUNCTION = load_script(__file__, "accept_zypper_codes.sh")
 TEXT_SCRIPT = load_script(__file__, "run_text.sh")
@@ -45,7 +45,7 @@ MAX_PACKAGE_LIST_BYTES = 2**21
 
 
 class Commands:
-    """For all hosts and for this machine."""
+    """Runs commands and reads packages, on all hosts and on this machine."""
 
     def __init__(self, context: Context, *, is_lab: bool) -> None:
         self._context = context
@@ -127,12 +127,15 @@ class Commands:
             raise Refused(f"{commands.host_label}: {describe_failure(result)}")
 
     def _list_units(self) -> list[str]:
-        """Those of all nodes, and of the virtual addresses. The host knows which of them it has, and has stopped."""
+        """Return the units of all nodes and of the virtual addresses.
+
+        The host knows which of them it has, and which it has stopped.
+        """
         units = (unit for line in self._context.lines for unit in list_named_units(line))
         return sorted({*units, *(f"{unit}.service" for unit in KEEPALIVED.unit_patterns)})
 
     def _make_package_runner(self, node: str) -> CommandRunner:
-        """Raises Refused."""
+        """Return a runner with the long deadline of package managers. Raises Refused."""
         if self._is_lab:
             raise Refused("a lab has no packages")
         return self._make_runner(node).with_deadline(PACKAGES_DEADLINE_S)
@@ -150,7 +153,7 @@ class Commands:
         return state.has_record
 
     def _make_runner(self, node: str) -> CommandRunner:
-        """Raises Refused for a node without a shell."""
+        """Return a runner for the node, or for this machine without one. Raises Refused if the node has no shell."""
         if not node:
             return CommandRunner(LocalShell(), READ_DEADLINE_S, label="this machine")
         shells = self._context.shells
@@ -176,5 +179,8 @@ def _add_folder(folder: str, argv: Sequence[str]) -> Sequence[str]:
 
 
 def _add_user(user: str, argv: Sequence[str]) -> Sequence[str]:
-    """The supervisor stays root, so that the user of the command cannot change its result."""
+    """Return the words that run `argv` as this user.
+
+    The supervisor stays root, so that the user of the command cannot change its result.
+    """
     return argv if user in ("", "root") else ("runuser", "-u", user, "--", *argv)

@@ -44,7 +44,7 @@ lazy from .maintenance.permissions import list_host_permissions
 RIGHTS_POLL_INTERVAL_S = 30.0
 PRIMARY_POLL_INTERVAL_S = 0.05
 MAX_PRIMARY_WAIT_S = 0.5
-"""Before the rights are read on another member, which takes a further login."""
+"""How long to wait for a Primary before the rights are read on another member, which takes a further login."""
 
 
 class MongoDB(MaintenanceMixin, ReconfigureMixin):
@@ -120,7 +120,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         return tuple(self._watches[address].view for address in addresses)
 
     async def _read_members(self, *, is_complete: bool) -> list[str]:
-        """Return their addresses."""
+        """Read every member once, and return their addresses."""
         views: dict[str, api.MemberView] = {}
         while unread := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
@@ -348,7 +348,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
     async def _find_primary(self) -> str | None:
         """The address of the Primary; if none is known, that of the first member that answers as one.
 
-        Only None has to wait for the members that do not answer.
+        Only the result None has to wait for the members that do not answer.
         """
         if address := await self._get_known_primary():
             return address

@@ -25,7 +25,7 @@ STREAMING_OPTIONS = {"heartbeatFrequencyMS": 1000, "serverMonitoringMode": "stre
 After a refused login, PyMongo sends no command before the next answer, so the interval must be shorter than deadlines.
 """
 POLLING_OPTIONS = {"heartbeatFrequencyMS": 60_000, "serverMonitoringMode": "poll"}
-"""For all other clients: they notice a change with their next command."""
+"""Options for all other clients, which notice a change with their next command."""
 
 
 async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
@@ -74,10 +74,13 @@ class Login(Immutable, kw_only=True):
     certificate_key_file: str = ""
     """The certificate and key of this user, instead of those in the URI."""
     auth_databases: list[str] | None = None
-    """Where the user may be, if the URI leaves that open. The first is used; `detect_auth_database` removes others."""
+    """The databases in which the user may be, if the URI leaves that open.
+
+    The first is used; `detect_auth_database` removes the wrong ones.
+    """
 
     def with_fallback_auth_database(self, database: str, options: ClientOptions) -> Login:
-        """The login whose user may be in the database of the URI's path, if it is not in `admin`."""
+        """Return a login that also tries the database of the URI's path, in case its user is not in `admin`."""
         merged = self.apply_to_options(options)
         uses_scram = self.password and merged.get("authmechanism", "SCRAM").startswith("SCRAM")
         if database in ("", "admin") or "authsource" in merged or not uses_scram:
@@ -85,7 +88,7 @@ class Login(Immutable, kw_only=True):
         return replace(self, auth_databases=["admin", database])
 
     async def detect_auth_database(self, address: str, options: ClientOptions, timeout_s: float) -> None:
-        """Try the possible databases on a member, unless the right one is known."""
+        """Find the user's database by trying the possible ones on a member, unless the right one is known."""
         with suppress(*DRIVER_ERRORS):
             await self.try_auth_databases(lambda login: make_read_client(address, options, login, timeout_s))
 
@@ -137,7 +140,7 @@ class Login(Immutable, kw_only=True):
         return bool(self.username or self.certificate_key_file or needs_no_name)
 
     def validate(self, options: ClientOptions) -> None:
-        """Raises ValueError if a file or password for the login is missing or invalid."""
+        """Raise ValueError if a file or password for the login is missing or invalid."""
         merged = self.apply_to_options(options) if self.is_configured(options) else strip_login(options)
         try:
             MongoClient("mongodb://localhost/", connect=False, **merged).close()

@@ -19,9 +19,9 @@ ACTIVE_CLIENT_FILTER = {
     "cursor.awaitData": {"$ne": True},
     **{f"command.{name}": {"$exists": False} for name in ("hello", "isMaster", "ismaster", "currentOp")},
 }
-"""Without the threads of the server, and without clients that only wait for changes."""
+"""Matches the active operations, except the threads of the server and clients that only wait for changes."""
 RUNNING_TIME_US_EXPR = {"$max": [0, "$microsecs_running", {"$multiply": ["$waitForWriteConcernDurationMillis", 1000]}]}
-"""The timer of an insert stops while it waits for the secondaries."""
+"""The running time of an operation. It includes the wait for the secondaries, which stops an insert's timer."""
 INTERNAL_DRIVERS = ("NetworkInterfaceTL", "MongoDB Internal Client")
 SYSTEM_USER = {"user": "__system", "db": "local"}
 READ_COMMANDS = ("find", "count", "distinct", "explain", "listCollections", "listIndexes", "collStats", "dbStats")
@@ -52,7 +52,7 @@ async def read_running_operations(
 
 
 def is_internal(entry: Document) -> bool:
-    """Whether it belongs to the server, to another member, or to a console."""
+    """Whether an operation belongs to the server, to another member, or to a console."""
     driver = str(entry.get("clientMetadata", {}).get("driver", {}).get("name", ""))
     return (
         not entry.get("client")
@@ -88,7 +88,10 @@ def parse_operation_number(operation: str) -> int:
 
 
 def _make_id(entry: Document, process: str) -> str:
-    """Its second part identifies the process and the connection, because MongoDB reuses numbers after a restart."""
+    """Return the ID of an operation: its number, and a hash of the process and the connection.
+
+    The hash is needed because MongoDB reuses numbers after a restart.
+    """
     origin = hashlib.sha256(f"{process} {entry.get('connectionId')}".encode()).hexdigest()
     return f"{entry.get('opid', 0)}-{origin[:8]}"
 
@@ -99,7 +102,10 @@ def _get_command_name(command: Document) -> str:
 
 
 def _find_collection(namespace: str, name: str, command: Document) -> str:
-    """While a command waits for a lock, its namespace may name only the database."""
+    """Return the namespace of an operation, with its collection if that is known.
+
+    While a command waits for a lock, its namespace may name only the database.
+    """
     collection = command.get(name) if name in (*COLLECTION_COMMANDS, "createIndexes") else None
     return namespace.replace(".$cmd", f".{collection}" if isinstance(collection, str) else "")
 

@@ -23,7 +23,7 @@ DISCOVERY_TIMEOUT_S = 3.0
 
 
 class ReplicaSetDiscovery:
-    """Reads one URI."""
+    """Finds the members of a replica set from its URI."""
 
     @staticmethod
     def read(uri: str) -> WrittenSet:

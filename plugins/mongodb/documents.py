@@ -39,10 +39,10 @@ class MemberReadings(api.Immutable, kw_only=True):
     may_step_down: bool | None = None
     """Whether the operator's user may change the replica set."""
     may_reconfigure: bool = True
-    """False if that user may not change the configuration."""
+    """Whether the operator's user may change the configuration."""
     has_access_control: bool | None = None
     awaits_config: bool = False
-    """It has never had a configuration, as its error to replSetGetStatus shows."""
+    """Whether the member has never had a configuration, as its error to replSetGetStatus shows."""
     index_work_count: int | None = None
     """The progress of the index builds of its initial sync; None if none is known to run."""
 
@@ -144,7 +144,10 @@ def compute_oplog_window_s(first: Document | None, last: Document | None) -> flo
 
 
 def get_oplog_entry_time(entry: Document | None) -> datetime | None:
-    """In whole seconds, from its position: that never goes back, unlike the clocks of successive Primaries."""
+    """Return the time of an oplog entry in whole seconds, from its position.
+
+    The position never goes back, unlike the clocks of successive Primaries.
+    """
     return datetime.fromtimestamp(entry["ts"].time, UTC) if entry else None
 
 
@@ -211,7 +214,7 @@ def find_own_entry(status: Document) -> Document:
 
 
 def _get_own_address(facts: MemberReadings, status: Document) -> str:
-    """Its host in the configuration as it reports it, otherwise the address of the connection."""
+    """The member's host in the configuration as it reports it, otherwise the address of the connection."""
     return str(find_own_entry(status).get("name") or facts.hello_response.get("me") or facts.address)
 
 

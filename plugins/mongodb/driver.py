@@ -16,14 +16,18 @@ if find_spec("OpenSSL") is None:
 from pymongo import periodic_executor
 
 RARELY_NEEDED_TASKS = ("pymongo_server_rtt_task", "pymongo_kill_cursors_thread")
-"""One measures the round trip, the other closes abandoned cursors. Neither detects a failure."""
+"""Two background tasks of PyMongo that detect no failure.
+
+One measures the round trip, the other closes abandoned cursors.
+"""
 RARE_TASK_INTERVAL_S = 4.0
 
 
 def _reduce_wakeups() -> None:
-    """PyMongo wakes these tasks of each client twice a second, and has no option for that.
+    """Let the rarely needed tasks of each client wake less often.
 
-    With a version whose private classes differ, its own intervals stay.
+    PyMongo wakes them twice a second, and has no option for that. With a version whose private classes differ, its own
+    intervals stay.
     """
 
     def make_executor(*arguments: Any, **options: Any) -> Any:
@@ -38,7 +42,10 @@ def _reduce_wakeups() -> None:
 
 
 def _skip_creation_stacks() -> None:
-    """PyMongo formats the call stack of each new client, which reads the source files, for its own test suite."""
+    """Keep PyMongo from formatting the call stack of each new client.
+
+    That reads the source files, and serves only its own test suite.
+    """
     if settings := sys.modules.get("pymongo.settings_shared"):
         vars(settings)["traceback"] = SimpleNamespace(vars(traceback), format_stack=list)
 

@@ -26,14 +26,20 @@ OPERATION_IN_PROGRESS_CODE = 117
 NOT_SECONDARY_CODE = 95
 NOT_PRIMARY_CODES = (10107, 13435, 10058)
 DRIVER_ERRORS = (PyMongoError, OSError, RuntimeError)
-"""The errors of a call; RuntimeError: PyMongo's pool timed out on an overloaded machine."""
+"""The errors that a call can raise. RuntimeError means that PyMongo's pool timed out on an overloaded machine."""
 DNS_ERROR_TEXTS = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
 ADDRESS_PATTERN = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \d+\)")
-"""`host:port` or `('host', port)` in a message; a name may contain any word, such as "ssl" in "expresslane"."""
+"""Matches `host:port` or `('host', port)` in a message.
+
+These are removed before the message is classified, because a name may contain any word, such as "ssl" in "expresslane".
+"""
 TUNNEL_ERROR_PATTERN = re.compile(rf"\[Errno ({ENOLINK}|{EMULTIHOP})\] (.*?)(?: \(configured timeouts|, Timeout: |$)")
 FORCE_ADVICE_PATTERN = re.compile(r"[.;,]\s+(?:please )?(?:use|specify|try|run|set)\b[^.]*\bforce\b[^.]*", re.I)
-"""Such as `. Please use the replSetStepDown command with the argument {force: true} to force node to step down`."""
+"""Matches MongoDB's advice to force a command.
+
+Example: `. Please use the replSetStepDown command with the argument {force: true} to force node to step down`.
+"""
 CATCH_UP_ADVICE = "Wait until `watchkeeper status` shows a secondary without lag, and try again"
 RECONFIGURE_REFUSALS = {
     UNAUTHORIZED_CODE: "MongoDB refused the operator's credentials",

@@ -15,7 +15,7 @@ from .lease import DATABASE
 
 SLOW_COMMIT_THRESHOLD = timedelta(seconds=1)
 MAX_WAIT_FOR_FIRST_WRITE = timedelta(seconds=5)
-"""If no client writes within this time, none was waiting."""
+"""How long after the first commit a write is looked for. If no client writes within this time, none was waiting."""
 INTERNAL_NAMESPACE_PATTERN = re.compile(rf"^({DATABASE}|config|admin\.system)\.")
 
 
@@ -27,7 +27,7 @@ def get_first_commit_time_if_slow(metrics: Document) -> datetime | None:
 
 
 async def read_first_write_of_term(client: Client, metrics: Document, committed_at: datetime) -> Document | None:
-    """Its `ts` and `wall`; only entries of these few seconds are read."""
+    """Return `ts` and `wall` of a client's first write in the term. Only entries of its first seconds are read."""
     start = Timestamp(metrics["newTermStartDate"], 0)
     end = Timestamp(committed_at + MAX_WAIT_FOR_FIRST_WRITE, 0)
     query = {"ts": {"$gte": start, "$lte": end}, "op": {"$ne": "n"}, "ns": {"$not": INTERNAL_NAMESPACE_PATTERN}}
@@ -35,7 +35,10 @@ async def read_first_write_of_term(client: Client, metrics: Document, committed_
 
 
 async def measure_commit_ack_delay(client: Client, status: Document, previous: Document) -> timedelta | None:
-    """How long after the first commit it was acknowledged, if that happened between these two answers."""
+    """Return how long after the first commit the first write of a client was acknowledged.
+
+    The result is None unless that happened between these two answers.
+    """
     metrics = status["electionCandidateMetrics"]
     now = status["date"]
     committed_at = get_first_commit_time_if_slow(metrics)

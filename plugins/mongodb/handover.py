@@ -35,7 +35,7 @@ MAX_ATTEMPTS = 4
 RETRY_DELAY_S = 1.2
 """Seconds to wait for a member without progress: it may be in its one-second pause."""
 FOLLOWER_TIMEOUT_S = 3.0
-"""With its login. A member that does not answer must leave time for the others."""
+"""Seconds for one command to a member, with its login. One that does not answer must leave time for the others."""
 POLL_INTERVAL_S = 0.03
 SYNC_SOURCE_SETTLE_TIME_S = 0.1
 """Seconds until a new source is final: a member reports it some ms before it may reject it as not ahead."""
@@ -48,7 +48,7 @@ OPLOG_NOOP_MESSAGE = "before a step-down"
 
 
 class Follower(msgspec.Struct):
-    """A member that should replicate from `source` when the Primary steps down."""
+    """A member that should replicate from `wanted_sync_source` when the Primary steps down."""
 
     address: str
     wanted_sync_source: str
@@ -70,7 +70,7 @@ class Follower(msgspec.Struct):
         return self.current_source, _get_applied_optime(status)
 
     async def wait_for_write(self, write: tuple[int, Timestamp]) -> tuple[str, tuple[int, Timestamp] | None]:
-        """Its status as soon as it has applied this write or has another source, and at most after CATCH_UP_WAIT_S."""
+        """Return its status once it has applied this write or has another source, or after CATCH_UP_WAIT_S."""
         return await wait_until(
             self.read_status,
             CATCH_UP_WAIT_S,
@@ -79,7 +79,7 @@ class Follower(msgspec.Struct):
         )
 
     async def switch_source(self, deadline_s: float) -> None:
-        """Send the command once, and wait until the member reports a different source."""
+        """Send replSetSyncFrom once, and wait until the member reports a different source."""
         before = self.current_source
         self.attempts_left -= 1
         if await self.send_sync_from_command():
@@ -139,7 +139,7 @@ async def _pause_chained(send_to_primary: CommandSender, ready: Sequence[Followe
 
 
 async def require_primary(send: CommandSender, address: str, expected_term: int) -> None:
-    """Raises Refused if the member is not Primary in that term."""
+    """Raise Refused if the member is not Primary in the expected term."""
     try:
         hello = await send({"hello": 1})
     except PyMongoError as error:
@@ -148,7 +148,7 @@ async def require_primary(send: CommandSender, address: str, expected_term: int)
 
 
 def require_primary_in_hello(hello: Document, address: str, expected_term: int | None) -> None:
-    """Raises Refused if this is not the answer of a Primary, or of one in another term than the given one."""
+    """Raise Refused unless this is the answer of a Primary, and in the expected term if one is given."""
     if not is_writable(hello):
         raise Refused(f"{address} is no longer Primary; the current Primary is {hello.get('primary') or 'unknown'}")
     if expected_term is not None and get_term(hello) != expected_term:

@@ -17,14 +17,17 @@ from .oplog_terms import OplogEntry, find_term_changes, read_entry
 from .status_times import TimedStatus, do_clocks_agree
 
 MAX_FIRST_HEARTBEAT_DELAY_S = 10
-"""A member that starts reaches the others within this time, so they have not been away."""
+"""The seconds within which a starting member reaches the others. Such a contact is no sign that they were away."""
 PLANNED_ELECTION_REASONS = ("stepUpRequest", "stepUpRequestSkipDryRun", "priorityTakeover")
 ELECTION_TIMEOUT_REASON = "electionTimeout"
 IS_HANDOVER_BY_REASON = {**dict.fromkeys(PLANNED_ELECTION_REASONS, True), ELECTION_TIMEOUT_REASON: False}
 
 
 async def read_history(watches: Iterable[MemberWatcher]) -> ReplicaSetHistory:
-    """Uses the latest status of each member, and the oplog of the Primary or of another member."""
+    """Reconstruct the past elections, and when each member started, returned or was lost.
+
+    This uses the latest status of each member, and the oplog of the Primary or of another member.
+    """
     readable = [(w, w.timed_status) for w in watches if w.timed_status and w.view.itself.health is Health.UP]
     if not readable:
         return ReplicaSetHistory(incomplete_reason="no member answers")
@@ -55,7 +58,10 @@ def _get_metrics(status: Document, term: int | None, role: str = "Candidate") ->
 
 
 async def _read_last_committed(watch: MemberWatcher, status: Document, term: int) -> OplogEntry | None:
-    """A Primary without a majority goes on writing to its oplog for some seconds, but acknowledges nothing."""
+    """Return the last entry that was committed before this member won the term, if that is known.
+
+    A Primary without a majority goes on writing to its oplog for some seconds, but acknowledges nothing.
+    """
     position = _get_metrics(status, term).get("lastCommittedOpTimeAtElection", {}).get("ts")
     entry = await read_entry(watch, position) if position and position.time else None
     return entry if entry and entry.timestamp == position else None
@@ -107,16 +113,21 @@ def reconstruct_election(
 
 
 def _date_last_write(last: OplogEntry, clocks: Sequence[TimedStatus], lost_at: datetime, end: datetime) -> datetime:
-    """The oplog does not name the former Primary, so take the clock that fits best the time when the winner lost it.
+    """Return the local time of the last write before an election.
 
-    With one clock 90 s ahead, the write was made 11 s or 101 s before the end, and the winner had waited for 10 s.
+    The oplog does not name the former Primary, so take the clock that best fits the time when the winner lost it.
+    Example: with one clock 90 s ahead, the write was made 11 s or 101 s before the end, and the winner had waited for
+    10 s.
     """
     times = (clock.to_local_clock(last.wall_time) for clock in clocks)
     return min((at for at in times if at and at <= end), key=lambda at: abs(at - lost_at), default=lost_at)
 
 
 def reconstruct_member_histories(statuses: Sequence[TimedStatus]) -> Iterator[MemberHistory]:
-    """`uptime` is the age of the process in a member's own entry, and the age of the contact in the others."""
+    """Yield for each member when it started, returned or was lost.
+
+    `uptime` is the age of the process in a member's own entry, and the age of the contact in the others.
+    """
     reports: dict[str, list[tuple[TimedStatus, Document]]] = {}
     for status in statuses:
         for entry in status.document["members"]:

@@ -9,13 +9,16 @@ from console import api
 from .configuration import Document
 
 INDEX_BUILD_QUERY: Document = {"desc": {"$regex": " loader$"}, "msg": {"$regex": "^Index Build"}}
-"""For currentOp: the thread that has copied a collection, while it builds the indexes."""
+"""The currentOp filter for the thread that has copied a collection, while it builds the indexes."""
 OPLOG_ERRORS = ("TooStaleToSyncFromSource", "OplogStartMissing", "CappedPositionLost", "OplogQueryMinTsMissing")
 """The names of the errors with which an attempt fails when the source has deleted entries that it still needs."""
 
 
 def parse_progress(status: Document, own: Document, index_work_count: int | None) -> api.SyncProgress | None:
-    """From replSetGetStatus and the member's own entry in it. MongoDB's own estimate is not used: it begins in days."""
+    """Return the progress of an initial sync, from replSetGetStatus and the member's own entry in it.
+
+    MongoDB's own estimate is not used, because its first values are days.
+    """
     sync = status.get("initialSyncStatus")
     if not sync:
         return None
@@ -61,12 +64,18 @@ def _list_collections(sync: Document) -> Iterator[Document]:
 
 
 def _awaits_indexes(collection: Document) -> bool:
-    """All its documents are copied. With writes, the numbers may differ, and then only currentOp shows the build."""
+    """Whether all documents of a collection are copied, but it is not finished.
+
+    With writes, the numbers may differ, and then only currentOp shows the build.
+    """
     return "end" not in collection and 0 < collection.get("documentsToCopy", 0) <= collection.get("documentsCopied", 0)
 
 
 def _compute_working_s(status: Document, sync: Document) -> float:
-    """`totalInitialSyncElapsedMillis` includes failed attempts; the databases are those of the present one."""
+    """Return how long the present attempt has worked, without the time in which its source was unreachable.
+
+    `totalInitialSyncElapsedMillis` includes failed attempts, whereas the databases are those of the present one.
+    """
     starts = [database["start"] for database in _list_databases(sync) if "start" in database]
     if not starts:
         return 0.0

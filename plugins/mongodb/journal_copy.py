@@ -24,7 +24,7 @@ RECORD_FIELDS = ("seq", "at", "kind", "cluster", "target", "hash", "prev", "body
 
 
 class MongoJournalCopy:
-    """One collection; its user needs only the privileges `find` and `insert` on it."""
+    """The copy of the journal in one collection; its user needs only the privileges `find` and `insert` on it."""
 
     class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         """One `[[journal]]` table; use a different deployment than the one that this console changes."""

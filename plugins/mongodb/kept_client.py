@@ -12,7 +12,7 @@ from .configuration import Document
 
 MAX_TURN_WAIT_S = 1.0
 OPERATOR_CONNECTIONS = 2
-"""So that the lease need not wait for the write probe."""
+"""The connections of the operator's user to a member: two, so that the lease need not wait for the write probe."""
 
 CommandSender = Callable[[Document], Awaitable[dict[str, Any]]]
 """Sends a command to the database `admin` of one member. Raises one of DRIVER_ERRORS."""
@@ -26,7 +26,7 @@ class ConnectionTurns:
 
     @asynccontextmanager
     async def take(self) -> AsyncIterator[None]:
-        """After MAX_TURN_WAIT_S, the block runs anyway, so a command that hangs does not stop the others.
+        """Wait for a free connection, but at most MAX_TURN_WAIT_S, so that a hanging command stops no others.
 
         The driver then opens another connection, which adds a turn. Otherwise each command to a slow member would wait.
         """
@@ -58,7 +58,10 @@ class KeptClient:
             self._interruption_count = interruption_count
 
     async def send(self, command: Document, timeout_s: float, database: str = "admin") -> dict[str, Any]:
-        """Raises one of DRIVER_ERRORS. PyMongo's own time limit would replace the maxTimeMS that a plan has shown."""
+        """Send a command within this time, and return its answer. Raises one of DRIVER_ERRORS.
+
+        PyMongo's own time limit is not used, because it would replace the maxTimeMS that a plan has shown.
+        """
         try:
             async with self.turns.take(), asyncio.timeout(timeout_s):
                 return await self.client[database].command(dict(command))

@@ -38,7 +38,7 @@ READ_BACK_TIMEOUT_S = 3.0
 """Seconds to read back the result after a lost answer; a planned election takes about 1 s."""
 RETRY_DELAY_S = 0.1
 PAUSE_AFTER_REFUSAL_S = 60.0
-"""Each refusal is a line in the server's log."""
+"""The pause after the monitoring user was refused a read of the lease. Each refusal is a line in the server's log."""
 
 ClientGetter = Callable[[str], Awaitable[KeptClient]]
 Document = dict[str, Any]
@@ -48,7 +48,7 @@ HOLDER_EXPR = {name: f"${name}" for name in HOLDER_FIELDS}
 
 
 class MongoLease:
-    """One document for the lease, and one per server for the holds."""
+    """The store of the lease and the holds: one document for the lease, and one per server for the holds."""
 
     def __init__(
         self,
@@ -58,7 +58,7 @@ class MongoLease:
         build_grant: Callable[[], str],
         count_copies: Callable[[str], int | None],
     ) -> None:
-        """`count_copies` takes the address of the Primary, and answers as `lease_copies.py` does."""
+        """Prepare the store. `count_copies` is `count_remaining_copies` for the Primary with the given address."""
         self._count_copies = count_copies
         self._find_primary = find_primary
         self._get_client = get_client
@@ -71,7 +71,7 @@ class MongoLease:
         """The request ID of the newest lease granted to this console."""
 
     def set_read_only_client_factory(self, get_client: ClientGetter) -> None:
-        """Without an operator's user, the monitoring user can still show what other consoles do."""
+        """Read with this client if the operator's fails, so that the monitoring user still sees other consoles."""
         self._reader = MongoLease(self._find_primary, get_client, self._user, self._build_grant, self._count_copies)
 
     async def look(self) -> api.LeaseView:

@@ -10,12 +10,15 @@ from collections.abc import Iterable
 from console import api
 
 MAX_LAG_S = 3.0
-"""A member that is further behind, as after a long stop, would not acknowledge within the time limit of a call."""
+"""The greatest lag of a member that counts as a copy.
+
+A member that is further behind, as after a long stop, would not acknowledge within the time limit of a call.
+"""
 COPYING_STATES = (api.MemberState.PRIMARY, api.MemberState.SECONDARY)
 
 
 def count_remaining_copies(primary: api.MemberView, views: Iterable[api.MemberView]) -> int | None:
-    """None if a majority can acknowledge, or must."""
+    """Return how many members must acknowledge instead of a majority; None if a majority can, or must."""
     voters = [config for config in primary.config if config.votes]
     peers = {peer.address: peer for peer in primary.peers}
     own_reports = {view.itself.address or view.address: view.itself for view in views}
@@ -29,7 +32,7 @@ def count_remaining_copies(primary: api.MemberView, views: Iterable[api.MemberVi
 
 
 def _is_absent(seen: api.PeerView | None, itself: api.Member | None) -> bool:
-    """From what the Primary sees of a member, and what the member reports to this console."""
+    """Whether a member cannot store a write now, by what the Primary sees and what it reports to this console."""
     if itself and itself.health is api.Health.DOWN:
         return True
     if seen is None:

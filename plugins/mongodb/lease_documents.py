@@ -13,7 +13,7 @@ PRIORITY_HOLD_FIELDS = ("address", "original_priority", "lowered_priority", "own
 PRIORITY_HOLD_ID_PREFIX = "priority/"
 
 LEASE_FILTER = {"_id": "cluster"}
-"""The lease is one document."""
+"""The filter for the one document that is the lease."""
 NON_LEASE_COLLECTIONS = ("holds", "bars", "approvals")
 LEASE_VIEW_PIPELINE: Sequence[Document] = [
     {"$match": LEASE_FILTER},

@@ -11,7 +11,7 @@ import msgspec
 from console.api import MALFORMED, Level, LogRecord, Rollback
 
 LEVEL_BY_SEVERITY: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
-"""By MongoDB's severity; all others, D and D1 to D5, are for debugging."""
+"""The level for each severity of MongoDB; all others, D and D1 to D5, are for debugging."""
 IMPORTANT_ATTRIBUTES = (
     *("durationMillis", "error", "errmsg", "codeName", "reason", "ns", "command", "planSummary"),
     *("docsExamined", "nreturned", "newState", "oldState", "primary", "term", "target", "syncSource", "remote"),

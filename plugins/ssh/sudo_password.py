@@ -74,7 +74,10 @@ class SudoAccess:
         self._get_shell = get_shell
         self._needs_password: dict[str, bool] = {}
         self._forgets_password: dict[str, bool] = {}
-        """sudo-rs with `timestamp_timeout=0`, which cannot be given a password together with a command."""
+        """Whether each host has sudo-rs with `timestamp_timeout=0`.
+
+        That cannot be given a password together with a command.
+        """
         self._hosts_with_askpass: set[str] = set()
         self._version_reads: dict[str, asyncio.Task[Completed]] = {}
         self._last_success_s = -inf

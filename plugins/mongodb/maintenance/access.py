@@ -33,7 +33,7 @@ WRITE_CONCERN_FAILED_CODE = 64
 
 
 class MemberAccess:
-    """Every method raises Refused."""
+    """The access to each member by the name of its node. Its methods raise Refused."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class MemberAccess:
         return MemberHost(member, self.context)
 
     def expire_measurements(self, member: str) -> None:
-        """After a change of a value that is measured only once a minute. Never raises."""
+        """Have a member measured again, after a change of a value that is read only once a minute. Never raises."""
         for watch in self._watches.values():
             if self._is_named(watch.view, member):
                 watch.expire_measurements()
@@ -70,7 +70,7 @@ class MemberAccess:
         return any(self._is_named(view, member) for view in self.list_answering_views())
 
     def may_be_running(self, member: str) -> bool:
-        """False for a member that is down, and for a spare one."""
+        """Whether the member is not known to be down. A spare member counts as not running."""
         views = (watch.view for watch in self._watches.values() if self._is_named(watch.view, member))
         return any(view.itself.health is not api.Health.DOWN for view in views)
 
@@ -85,7 +85,10 @@ class MemberAccess:
         return matches[0]
 
     async def read_member_view(self, member: str) -> api.MemberView:
-        """A member that has missed its last read is read again, so that one late answer does not fail a whole run."""
+        """Return the latest view of a member that answers.
+
+        A member that has missed its last read is read again, so that one late answer does not fail a whole run.
+        """
         for watch in tuple(self._watches.values()):
             is_unknown = watch.view.itself.health is api.Health.UNKNOWN and self._is_named(watch.view, member)
             if is_unknown and not self.is_answering(member):
@@ -105,7 +108,10 @@ class MemberAccess:
 
     @asynccontextmanager
     async def open_new_monitoring_client(self, member: str) -> AsyncIterator[Client]:
-        """Only a new connection shows that a client can still log in, such as with a new certificate."""
+        """Open a new connection of the monitoring user.
+
+        Only a new connection shows that a client can still log in, such as with a new certificate.
+        """
         view = await self.read_member_view(member)
         try:
             async with self._users.connect_as_monitor(view.address, login=True) as client:
@@ -132,7 +138,7 @@ class MemberAccess:
             return await read_process(client)
 
     async def require_privilege(self, member: str, privilege: str) -> None:
-        """Refuse unless the operator's user has it."""
+        """Refuse unless the operator's user has this privilege."""
         if (await self.read_member_view(member)).access_control is False:
             return
         try:

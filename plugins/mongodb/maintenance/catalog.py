@@ -12,7 +12,7 @@ from console.api import MALFORMED
 
 BLOCK_BYTES = 4096
 PAGE_HEADER = struct.Struct("<16xI5xB2xI")
-"""The size in memory, the flags, and the size on disk."""
+"""The header of a page: the size in memory, the flags, and the size on disk."""
 COMPRESSED_FLAG = 1
 UNCOMPRESSED_PREFIX_BYTES = 64
 STREAM_LENGTH = struct.Struct("<Q")

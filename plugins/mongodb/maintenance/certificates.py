@@ -22,9 +22,10 @@ from .process import MongodProcess
 PRINT_CERTIFICATES_FUNCTION = """\
 print_certificates() { sed -n '/^-----BEGIN CERTIFICATE-----[[:space:]]*$/,/-----/p' "$1"; }
 """
-"""Any marker ends a certificate, because the private key may follow one that is cut off.
+"""A shell function that prints the certificates of a file, and never its private key.
 
-The first marker must be alone in its line, because a file that has lost its line breaks has the key there too.
+Any marker ends a certificate, because the private key may follow one that is cut off. The first marker must be alone in
+its line, because a file that has lost its line breaks has the key there too.
 """
 READ_PEM_SCRIPT = f"""{PRINT_CERTIFICATES_FUNCTION}
 command -v openssl >/dev/null || {{ echo 'openssl is not installed' >&2; exit 1; }}
@@ -143,7 +144,10 @@ def _check_names(certificate: x509.Certificate, hosts: Collection[str]) -> Itera
 
 
 def _is_trusted(chain: Certificates, authorities: Certificates) -> bool:
-    """Signatures and dates only: private authorities often lack the extensions that browsers require."""
+    """Whether one of the authorities has issued the chain, judged by signatures and dates only.
+
+    Private authorities often lack the extensions that browsers require.
+    """
     lenient = verification.ExtensionPolicy.permit_all()
     of_authority = lenient.require_present(x509.BasicConstraints, verification.Criticality.AGNOSTIC, None)
     try:

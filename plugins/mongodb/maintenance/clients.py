@@ -12,7 +12,7 @@ from .open_writes import COMMAND_STAGES, WRITING_STAGES
 
 CLIENT_BATCH_SIZE = 10_000
 INTERACTIVE_APPLICATIONS = ("mongosh", "MongoDB Shell", "MongoDB Compass")
-"""An operator often has one open on the member that is about to change."""
+"""The names of interactive clients. An operator often has one open on the member that is about to change."""
 HOST_EXPR = {"$regexFind": {"input": "$client", "regex": r"^.*(?=:\d+$)"}}
 CLIENT_PIPELINE: list[Document] = [
     {"$currentOp": {"allUsers": True, "idleConnections": True, "truncateOps": True}},
