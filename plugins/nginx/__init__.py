@@ -286,7 +286,7 @@ class Nginx:
 
 
 def _make_access_logs(settings: Nginx.Settings, context: api.Context) -> dict[str, AccessLog]:
-    """By server. Raises ValueError if two servers would be counted in one file."""
+    """Return the access log of each server by its name. Raises ValueError if two would be counted in one file."""
     logs = {}
     owner_by_file: dict[tuple[str, str], str] = {}
     for node in (node for node in context.lines if settings.access_log and "app" in node.roles and node.shell):

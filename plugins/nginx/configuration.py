@@ -47,7 +47,7 @@ NO_SUDO_NOTES = (
     "The user of the commands needs to read every file that `nginx -T` reads, keys included, to write the files with "
     "upstreams, and to signal nginx; or set `sudo = true`.",
 )
-"""For reading, and for changes."""
+"""The notes without sudo: the first for reading, and the second for changes."""
 READ_SUDO_NOTE = (
     "`nginx -T` shows the whole configuration with its secrets, and loads it as root: a user who can change one of its "
     "files can run any command as root. The rule for `stat` shows times, owner and size of any file."
@@ -69,7 +69,7 @@ class ConfigOnDisk(api.Immutable):
     upstreams: dict[str, Upstream]
     routing: Routing
     refusal_by_upstream: dict[str, str | None]
-    """Why its lines are left to another tool."""
+    """Why the lines of each upstream are left to another tool; None if they may be edited."""
 
     def list_changed_since(self, time_s: float) -> list[str]:
         return [file for file, changed_s in self.changed_at_s.items() if changed_s > time_s]
@@ -102,7 +102,7 @@ class ConfigManager:
         return self.commands.format_command(self._reload_argv)
 
     async def read_version(self) -> str:
-        """As `nginx -v` prints it, e.g. `nginx/1.29.6`; empty when it fails. Raises ReadError."""
+        """Return the version as `nginx -v` prints it, such as `nginx/1.29.6`; empty if that fails. Raises ReadError."""
         result = await self.commands.run((*self._program, "-v"))
         return get_first_line(result.stderr).partition("version: ")[2] if not result.status else ""
 
@@ -110,13 +110,13 @@ class ConfigManager:
         return await read_processes(self.commands, self._pid_file)
 
     async def poll(self) -> ConfigOnDisk:
-        """As `read`, but it waits after a refusal of sudo, which reports each one to root."""
+        """Return the configuration like `read`, but pause after a refusal of sudo, which reports each one to root."""
         if time.monotonic() < self._denied_until_s:
             raise ReadError(SUDO_DENIED_REASON)
         return await self.read()
 
     async def read_again(self) -> ConfigOnDisk:
-        """As `poll`, but it also finds a file that has just been added."""
+        """Return the configuration like `poll`, but not from the cache, so that a newly added file is found."""
         self._read_at_s = float("-inf")
         return await self.poll()
 
@@ -151,7 +151,7 @@ class ConfigManager:
         return newer
 
     async def check(self) -> None:
-        """Raises Refused unless nginx accepts its files."""
+        """Raise Refused unless nginx accepts its files."""
         result = await self._run_nginx("-t")
         if result.status:
             raise api.Refused(f"{self._host}: `nginx -t` failed: {describe_error(result)}")
@@ -240,7 +240,7 @@ class ConfigManager:
         raise api.Refused(f"{self._host}: {reason}; {file.path} was restored")
 
     async def _reload(self, timeout_s: float) -> str:
-        """Why no new workers started; empty: they did."""
+        """Test the files and reload nginx; return why no new workers have started, or an empty text."""
         try:
             workers = (await self.read_processes()).worker_pids
             if (test := await self._run_nginx("-t")).status:
@@ -264,13 +264,19 @@ class ConfigManager:
         return TextFile(self._host, self.commands.shell, path, self.commands.uses_sudo, masks_keys=True)
 
     async def _make_ctime_command(self, files: Iterable[str]) -> SudoCommand:
-        """It prints the times of the inodes: a file that was moved here keeps the time at which it was written."""
+        """Return the command that prints when these files were changed.
+
+        It prints the times of the inodes, because a file that was moved here keeps the time at which it was written.
+        """
         options = ("-L", "-c", "%.9Z %n" if await self.commands.can_pass_spaces() else "%.9Z:%n", "--")
         pattern = escape_regex(" ".join(options)) + PATH_ARGUMENTS_PATTERN
         return SudoCommand(("stat", *options, *files), pattern, checks_paths=False)
 
     async def _read_ctimes(self, files: dict[str, str]) -> dict[str, float]:
-        """Uses sudo only if needed: a rule without a regular expression no longer matches once a file is added."""
+        """Return when each file was changed.
+
+        sudo is used only if needed: a rule without a regular expression no longer matches once a file is added.
+        """
         command = await self._make_ctime_command(files)
         result = await self.commands.run(command.argv)
         if result.status and self.commands.uses_sudo:
@@ -285,7 +291,7 @@ class ConfigManager:
             raise ReadError(f"unexpected output of `stat`: {excerpt!r}") from None
 
     async def _read_files(self) -> dict[str, str]:
-        """Raises ReadError with the fix."""
+        """Return the text of each file, from `nginx -T`. Raises ReadError with the fix."""
         dump = await run_dump(self._nginx_commands, (*self._program, "-T"), privileged=True)
         if dump.status and DENIAL_PATTERN.search(dump.stderr):
             self._denied_until_s = time.monotonic() + DENIED_INTERVAL_S
@@ -307,7 +313,7 @@ def describe_files_pending_reload(files: Sequence[str]) -> str:
 
 
 def _parse_config(files: dict[str, str], changed_at_s: dict[str, float]) -> ConfigOnDisk:
-    """Raises ParseError."""
+    """Return the configuration that these files have. Raises ParseError."""
     upstreams = parse_upstreams(files)
     refusals = {name: explain_managed_file(files, upstream) for name, upstream in upstreams.items()}
     return ConfigOnDisk(files, changed_at_s, upstreams, parse_routing(files, upstreams), refusals)

@@ -12,7 +12,7 @@ from .upstreams import ServerLine, Upstream
 MIN_VERSION_WITH_DRAIN = (1, 29, 6)
 """The first open-source version with `drain` and `route=`; NGINX Plus has had both for longer."""
 VERSION_PATTERN = re.compile(r"(?<!\w)(?:nginx|openresty)/(\d+)\.(\d+)\.(\d+)")
-"""Does not match forks, which have different version numbers."""
+"""The version of nginx or OpenResty. It does not match other forks, which have different version numbers."""
 DRAIN_UNSUPPORTED_REASON = "nginx has no drain"
 BACKEND_NOTES = ("nginx reports no sessions, requests or errors per server: only `access_log` counts its clients.",)
 STICKY_ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
@@ -75,20 +75,29 @@ def remove_route_parameter(options: str) -> str:
 
 
 def _find_retry_interval_s(upstream: Upstream, line: ServerLine) -> float | None:
-    """A single server is never skipped. Others are, until more than `fail_timeout` whole seconds have passed."""
+    """Return the seconds after which nginx tries a failed server again, or None if it never skips it.
+
+    A single server is never skipped. Others are, until more than `fail_timeout` whole seconds have passed.
+    """
     timeout_s = line.fail_timeout_s
     return None if timeout_s is None or len(upstream.servers) == 1 else timeout_s + 1.0
 
 
 def _name_long_connections(upstream: Upstream, routing: Routing) -> str:
-    """Old workers close idle keep-alive and HTTP/2 connections at a reload, but not these."""
+    """Return the kind of connections that outlast a reload, or an empty text.
+
+    Old workers close idle keep-alive and HTTP/2 connections at a reload, so those do not count.
+    """
     if upstream.name in routing.stream_upstreams:
         return "TCP connections"
     return "WebSockets" if upstream.name in routing.websocket_upstreams else ""
 
 
 def _list_side_effects(upstream: Upstream) -> Iterator[str]:
-    """A server that is marked `down` keeps its place in the hash, so the clients of the others stay."""
+    """Yield how a hash moves clients when a server's state changes.
+
+    A server that is marked `down` keeps its place in the hash, so the clients of the others stay.
+    """
     if upstream.hash_directive:
         effect = f"`{upstream.hash_directive}` moves the clients of a server at once when it leaves or returns"
         yield effect if upstream.has_consistent_hash else f"{effect}. Deleting its line moves other clients too"

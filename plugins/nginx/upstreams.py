@@ -41,7 +41,7 @@ class ServerLine(Immutable):
 
     @property
     def address(self) -> str:
-        """host:port; port 80 if none is written."""
+        """Its address as `host:port`, with port 80 if none is written."""
         text = self.words[1][0]
         if text.startswith("unix:") or parse_digits(text.rpartition(":")[2]) is not None:
             return text
@@ -54,19 +54,19 @@ class ServerLine(Immutable):
 
     @property
     def is_down(self) -> bool:
-        """It gets no requests."""
+        """Whether it is marked `down`, and so gets no requests."""
         return "down" in self._parameters
 
     @property
     def admin_state(self) -> Admin:
-        """With `drain`, it gets only requests of clients that `sticky` has bound to it."""
+        """Its state. With `drain`, it gets only requests of clients that `sticky` has bound to it."""
         if self.is_down:
             return Admin.MAINT
         return Admin.DRAIN if "drain" in self._parameters else Admin.READY
 
     @property
     def is_backup(self) -> bool:
-        """It gets requests when all regular servers are unavailable."""
+        """Whether it gets requests only when all regular servers are unavailable."""
         return "backup" in self._parameters
 
     @property
@@ -75,7 +75,7 @@ class ServerLine(Immutable):
 
     @property
     def max_connections(self) -> int | None:
-        """None: no limit."""
+        """Its `max_conns`, or None for no limit."""
         return self._get_int("max_conns") or None
 
     @property
