@@ -15,7 +15,7 @@ from console.watch.monitor import Monitor
 
 POLL_INTERVAL_S = 10.0
 READ_TIMEOUT_S = 20.0
-"""For one cluster, with all its connections."""
+"""The longest that the read of one cluster may take, with all its connections."""
 MAX_CONCURRENT_READS = 8
 
 
@@ -49,11 +49,11 @@ class Fleet:
     def __init__(self, paths: Mapping[str, Path], read_file: Callable[[Path], ClusterFile], state_dir: Path) -> None:
         self.paths = dict(paths)
         self.read_file = read_file
-        """Raises ClusterFileError."""
+        """The function that reads a cluster file. It raises ClusterFileError."""
         self._state_dir = state_dir
 
     async def read_all(self) -> tuple[ClusterStatus, ...]:
-        """Read each cluster once; the worst first; never raises."""
+        """Read each cluster once, and return the results, the worst first. Never raises."""
         slots = asyncio.Semaphore(MAX_CONCURRENT_READS)
         statuses = await run_together(*(self._read_cluster(name, slots) for name in self.paths))
         return sort_worst_first(statuses)

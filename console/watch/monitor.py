@@ -56,7 +56,7 @@ lazy from console.watch.recording.recorder import Recorder
 
 Events = tuple[TimelineEntry, ...]
 Listener = Callable[[Snapshot, Events], object]
-"""Called with each snapshot, and with what has changed since the one before."""
+"""A function that is called with each snapshot, and with what has changed since the one before."""
 
 SECONDS_PER_DAY = 86400.0
 ONE_SHOT_POLL_INTERVALS = WatchTable(
@@ -71,7 +71,7 @@ ONE_SHOT_POLL_INTERVALS = WatchTable(
 
 
 async def create_plugins(file: ClusterFile) -> PluginInstances:
-    """This also finds the secrets in their settings. Raises ClusterFileError."""
+    """Make the plugins of a cluster file, which also finds the secrets in their settings. Raises ClusterFileError."""
     Resolver.install()
     return await asyncio.to_thread(PluginInstances.from_file, file)
 
@@ -109,7 +109,7 @@ class Monitor:
         self.team = TeamBoard(lambda: None, state_dir, file.path)
         """The runs of all operators."""
         self.journal_changes: dict[str, UnfinishedChange] = {}
-        """By run: the unfinished changes in the journal of this console, which a monitor does not read itself."""
+        """The unfinished changes in the journal of this console, by run. A monitor does not read the journal itself."""
         self.reloader = FileReloader(self)
         self._state_dir = state_dir
         self._accepted_faults = AcceptedFaults(state_dir, file.layout.cluster)
@@ -118,14 +118,14 @@ class Monitor:
         self._probes_writes = False
         self._kept_snapshot: Snapshot | None = None
         self._changes: ChangeTracker | None = None
-        """None until the first `refresh`, whose results are no events."""
+        """The finder of events; None until the first `refresh`, whose results are no events."""
         self._listeners: list[Listener] = []
         self._publishing = TaskOwner()
         self.investigation = Investigation(self, self._publishing, self.publish)
         self.readiness = ReadinessTester(poller, lambda: self.file.layout, self._publishing)
         self._publisher: asyncio.Task[None] | None = None
         self._publisher_lock = asyncio.Lock()
-        """A cancelled publisher has ended before its successor follows the poller."""
+        """The lock with which a cancelled publisher has ended before its successor follows the poller."""
 
     @staticmethod
     @asynccontextmanager
@@ -167,7 +167,7 @@ class Monitor:
 
     @property
     def environment(self) -> str:
-        """For example `production`; shown in every confirmation."""
+        """The environment of the cluster, such as `production`; shown in every confirmation."""
         return self.file.table.environment
 
     @property
@@ -177,7 +177,10 @@ class Monitor:
 
     @contextmanager
     def keep_snapshot(self) -> Iterator[None]:
-        """Within this block, which must not await, `snapshot` is made only once: all its readers see the same state."""
+        """Make `snapshot` only once within this block, so that all its readers see the same state.
+
+        It must not await.
+        """
         outer = self._kept_snapshot
         self._kept_snapshot = self.snapshot
         try:
@@ -236,7 +239,7 @@ class Monitor:
         return await self._begin_following()
 
     async def _begin_following(self) -> Snapshot:
-        """The snapshot after a complete read. Events and the recording begin with the first one."""
+        """Return the snapshot after a complete read. Events and the recording begin with the first one."""
         snapshot = self.snapshot
         self._changes = self._changes or ChangeTracker(snapshot)
         if self.recorder:
@@ -244,7 +247,7 @@ class Monitor:
         return snapshot
 
     async def refresh_nodes(self, *nodes: str) -> Snapshot:
-        """Like `refresh`, but faster: without the other hosts, the rates and the runs of other operators."""
+        """Read like `refresh`, but faster: without the other hosts, the rates and the runs of other operators."""
         return self._add_local_state(await self.poller.refresh(background=False, nodes=nodes))
 
     async def update_reboot_reports(self, nodes: Collection[str]) -> None:
@@ -269,7 +272,7 @@ class Monitor:
 
     @contextmanager
     def subscribe(self, listener: Listener) -> Iterator[None]:
-        """Within this block, call it for each change of state, and at intervals for numbers and ages.
+        """Call a listener within this block: for each change of state, and at intervals for numbers and ages.
 
         All listeners share these snapshots; without a listener, none is made.
         """
@@ -331,12 +334,12 @@ class Monitor:
         )
 
     async def read_recorded_snapshot(self, before: datetime) -> Snapshot | None:
-        """The last one that any console on this machine has recorded until then."""
+        """Return the last snapshot that any console on this machine has recorded until then; None if there is none."""
         return await asyncio.to_thread(read_last_snapshot, self.file, self._state_dir, before)
 
     @property
     def secrets(self) -> list[str]:
-        """Those of the cluster file, to be hidden in whatever is read."""
+        """The secrets of the cluster file, to be hidden in whatever is read."""
         return [secret.reveal() for secret in self.file.secrets]
 
     def list_recent_runs(self) -> Iterator[HostFact]:

@@ -29,7 +29,7 @@ lazy from console.watch.inspection.new_node import (
 
 CHECK_INTERVAL_S = 5.0
 OLD_PLUGIN_CLOSE_DELAY_S = 10.0
-"""Reads that began with the former plugins have this time to end."""
+"""How long the former plugins stay open, so that the reads which began with them can end."""
 BUSY_MESSAGE = "A change or runbook is running in this console: add the host after it has ended"
 
 
@@ -51,9 +51,9 @@ class FileReloader:
     def __init__(self, session: ReloadableSession) -> None:
         self.findings: tuple[Finding, ...] = ()
         self.new_nodes: dict[str, NewNode] = {}
-        """By name: nodes that the session should use although they are not in the file."""
+        """The nodes that the session should use although they are not in the file, by name."""
         self.adapt_file: Callable[[ClusterFile], None] = lambda file: None
-        """Called with each new version before it is used."""
+        """A function that is called with each new version before it is used."""
         self._session = session
         self._stored = session.file
         """The version in use, without the new nodes."""
@@ -128,7 +128,10 @@ class FileReloader:
             return node.name
 
     async def use_sudo_password(self, password: Secret) -> str:
-        """Return where it works. New plugins are made, because the old ones remember refusals. Raises OperatorError."""
+        """Give the sudo password to the hosts, and return where it works. Raises OperatorError.
+
+        New plugins are made, because the old ones remember refusals.
+        """
         session = self._session
         async with self._lock:
             result = await offer_sudo_password(session.file, session.plugins.shells, password)
@@ -137,12 +140,12 @@ class FileReloader:
         return result
 
     def find_refused_questions(self, snapshot: Snapshot) -> dict[str, str]:
-        """For each `{ ask = … }` whose answer the cluster refuses, the reason."""
+        """Return the reason for each `{ ask = … }` whose answer the cluster refuses."""
         file = self._session.file
         return find_refused_questions(file, snapshot) if file.questions_by_key else {}
 
     async def use_typed_secret(self, question: str, secret: Secret) -> str:
-        """As `reconnect`, with a new answer to `{ ask = … }`. Raises OperatorError also if that is refused."""
+        """Use a new answer to `{ ask = … }`, and reconnect. Raises OperatorError, also if the answer is refused."""
         typed = self._session.file.typed_secrets
         former = typed.copy()
         typed[question] = secret
@@ -199,7 +202,10 @@ class FileReloader:
         return True
 
     async def _switch(self, file: ClusterFile) -> bool:
-        """The new plugins connect and read first, so that no part of the cluster is unknown in between."""
+        """Replace the plugins of the session with those of this file; False if the session has become busy.
+
+        The new plugins connect and read first, so that no part of the cluster is unknown in between.
+        """
         session = self._session
         store = ObservationStore(file.layout)
         unused = await asyncio.to_thread(PluginInstances.from_file, file)

@@ -21,7 +21,10 @@ WRONG_PATH_FIX = "Correct `directory` or this path in [application]; an empty va
 async def run_application_test(
     runner: ConnectionTester, plugins: PluginInstances, hosts: HostList, nodes: Sequence[NodeLine]
 ) -> None:
-    """It follows the tests of the hosts, so that a failed login is not repeated."""
+    """Test that the application's files can be read on the servers.
+
+    This follows the tests of the hosts, so that a failed login is not repeated.
+    """
     shells = plugins.shell_name_by_node
     servers = [node.name for node in nodes if "app" in node.roles and node.name in shells]
     if len(servers) > 1:

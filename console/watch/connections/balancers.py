@@ -47,9 +47,12 @@ from console.watch.instances.prober import (
 )
 
 BALANCER_ATTEMPTS = 4
-"""The first deadlines may include the login to its host, which takes seconds through a busy gateway."""
+"""How often a silent load balancer is asked.
+
+The first deadlines may include the login to its host, which takes seconds through a busy gateway.
+"""
 SETUP_TIMEOUT_S = 30.0
-"""For a test of the flags, which includes the login to a host and several commands there."""
+"""The time limit for a test of the setup, which includes the login to a host and several commands there."""
 LASTING_FIX = (
     "Grant what `watchkeeper config roles` prints. To leave the file alone, set `persist = false` in [safety] instead"
 )
@@ -126,7 +129,7 @@ async def _test_balancer(
     *,
     persists: bool,
 ) -> None:
-    """`others` are the load balancers that were tested before."""
+    """Run the tests of one load balancer. `others` are the load balancers that were tested before."""
     if supports(port, KeepsFlags):
         tests = [
             (node.name, *test) for node in nodes if not node.spare for test in port.list_setup_tests(node.name).items()
@@ -233,7 +236,10 @@ async def _check_copy(port: JournalCopy) -> str:
 
 
 async def _check_probe(prober: Prober, is_health_check: bool, has_own_check: bool) -> str:
-    """`has_own_check`: the health check is one that was made for this application (probe_urls.py)."""
+    """Test that a probe gets an answer which shows that clients are served.
+
+    `has_own_check` says that the health check is one that was made for this application (probe_urls.py).
+    """
     reply = await prober.port.look()
     if classify(reply.reason).code in TUNNEL_FAILURES:
         raise CheckFailed(reply.reason)

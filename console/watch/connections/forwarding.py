@@ -7,7 +7,7 @@ from console.base.values.text import join_names
 from console.ports.bundled_shell import RefusedForwarding, ReportsRefusals
 
 MAX_LISTED_ADDRESSES = 24
-"""Of more addresses, only the ports are named, so that the line is never cut off."""
+"""The most addresses that are listed. Of more, only the ports are named, so that the line is never cut off."""
 MAX_LISTED_HOSTS = 8
 
 

@@ -33,7 +33,7 @@ MISSING_RIGHTS_FIX = (
     "To use your sudo password instead, turn on `ask_sudo_password` in [shell] and enter it"
 )
 MAX_CLOCK_SKEW_S = 3.0
-"""Clocks further apart make logs hard to compare and leases unreliable."""
+"""The largest accepted difference between clocks. More makes logs hard to compare, and leases unreliable."""
 
 
 def make_host_tests(
@@ -151,7 +151,7 @@ async def _check_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> str
 
 
 async def _check_unit_names(plugins: PluginInstances, nodes: tuple[str, ...]) -> None:
-    """The rights for a unit that does not exist cannot be tested."""
+    """Raise CheckFailed if a unit has a new name. The rights for a unit that does not exist cannot be tested."""
     for view in await run_together(*(plugins.services[node].look() for node in nodes if node in plugins.services)):
         if names := "; ".join(f"unit {old} is now {new}" for old, new in view.renamed_units):
             raise CheckFailed(names, f"Run `watchkeeper config update {view.node}`")

@@ -36,7 +36,10 @@ class MissingSecret(Immutable):
 
 
 def find_missing_secrets(file: ClusterFile) -> dict[MissingSecret, list[str]]:
-    """Each with the keys that refer to it. What exists is never replaced, even if it cannot be used."""
+    """Return the secrets that can be created, each with the keys that refer to it.
+
+    What exists is never replaced, even if it cannot be used.
+    """
     missing: dict[MissingSecret, list[str]] = {}
     for key_path, reference in list_secret_references(file):
         [(source, name)] = reference.items()
@@ -52,7 +55,10 @@ def _can_create(source: str, name: str) -> bool:
 
 
 def _is_free_in_own_folder(path: Path) -> bool:
-    """Elsewhere, a private file would be in the way of the other users of the cluster file."""
+    """Whether nothing is at this path, and its folder is the user's own.
+
+    Elsewhere, a private file would be in the way of the other users of the cluster file.
+    """
     if not path.is_absolute() or os.path.lexists(path):
         return False
     folder = next(folder for folder in path.parents if os.path.lexists(folder))

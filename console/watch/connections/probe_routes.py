@@ -22,7 +22,10 @@ from console.watch.instances.plugin_instances import PluginInstances
 async def run_probe_route_tests(
     runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances, hosts: HostList
 ) -> None:
-    """Only a probe with the port of such a server gets a row. A failed login is not repeated."""
+    """Test that no probe bypasses its load balancer.
+
+    Only a probe with the port of a server on the same machine gets a row. A failed login is not repeated.
+    """
     for table, prober in zip(file.table.probes, plugins.probers, strict=True):
         if not supports(prober.port, ProbesOtherAddress):
             continue
@@ -47,7 +50,10 @@ def _find_server_beside_balancer(file: ClusterFile, host: str, port: int) -> tup
 
 
 async def _check_route(host: str, port: int, server: NodeLine, failover: object) -> str:
-    """A load balancer can have the same port on an address of its own."""
+    """Warn that a probe may reach the server directly, unless its address has a socket of its own.
+
+    A load balancer can have the same port on an address of its own.
+    """
     listening = await failover.list_listeners(port) if supports(failover, ListsListeners) else None
     if host in (listening or ()) and host != normalize_host(server.address):
         return f"this address has its own socket, apart from that of {server.name}"

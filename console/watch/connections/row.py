@@ -45,7 +45,7 @@ class ConnectionTestStatus(StrEnum):
     """The progress and the result of a row."""
 
     TRYING = "trying"
-    """It has begun; a later row has the result."""
+    """The test has begun; a later row has the result."""
     OK = "ok"
     FAILED = "failed"
     SKIPPED = "skipped"
@@ -53,7 +53,7 @@ class ConnectionTestStatus(StrEnum):
 
 
 class ConnectionTestResult(Immutable, kw_only=True):
-    """One test."""
+    """The progress or the result of one test."""
 
     subject: str
     """A node, a load balancer, or a part of the cluster file."""
@@ -64,7 +64,7 @@ class ConnectionTestResult(Immutable, kw_only=True):
     command: str = ""
     """The command at the end of the fix, to be copied."""
     is_warning: bool = field(name="warning", default=False)
-    """It works, so its status is OK, but it should be corrected."""
+    """Whether the tested thing works, so that the status is OK, but should be corrected."""
     duration_s: float = field(name="took_s", default=0.0)
 
 
@@ -79,7 +79,7 @@ class CheckFailed(Exception):
 
 
 class CheckWarned(CheckFailed):
-    """It works, but it should be corrected."""
+    """The tested thing works, but it should be corrected."""
 
 
 class CheckSkipped(Exception):
@@ -87,7 +87,7 @@ class CheckSkipped(Exception):
 
 
 ConnectionCheck = Callable[[], Awaitable[str]]
-"""Returns the text of a success. Raises CheckFailed, CheckWarned or CheckSkipped."""
+"""One test, which returns the text of a success. Raises CheckFailed, CheckWarned or CheckSkipped."""
 ConnectionTestCoroutine = Coroutine[Any, Any, object]
 """All tests of one row subject; never raises."""
 
@@ -98,7 +98,7 @@ class ConnectionTester:
     def __init__(self, emit: Callable[[ConnectionTestResult], object]) -> None:
         self.emit = emit
         self.failure_codes: dict[tuple[str, str], ReasonCode] = {}
-        """By subject and test."""
+        """The reason of each failed test, by subject and test."""
         self.passed: set[tuple[str, str]] = set()
         """The subject and test of each row that is OK."""
 

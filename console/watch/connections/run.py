@@ -167,7 +167,10 @@ async def _check_tunnel(file: ClusterFile, unreached: set[tuple[str, str]]) -> s
 
 
 async def _warn_of_permissions(runner: ConnectionTester, plugins: PluginInstances) -> None:
-    """Warn of unsafe ones, and of missing optional ones. It runs last, so that a failed login is not repeated."""
+    """Warn of unsafe permissions, and of missing optional ones.
+
+    This runs last, so that a failed login is not repeated.
+    """
     if plugins.shells is None or any(test in HOST_ACCESS_TESTS for _, test in runner.failure_codes):
         return
     try:

@@ -1,4 +1,7 @@
-"""A reload needs two plugins: the load balancer and the service test the files, and the service loads them."""
+"""Tests whether a load balancer can be reloaded, and finds the plugin that reloads it.
+
+A reload needs two plugins: the load balancer and the service test the files, and the service loads them.
+"""
 
 from console.base.system.tasks import run_together
 from console.cluster.snapshot.inspection import Inspection, StopFacts, Verification
@@ -10,13 +13,16 @@ from console.watch.instances.plugin_instances import PluginInstances
 
 
 class BalancerReloader:
-    """Each method raises Refused if the load balancer cannot be reloaded."""
+    """Prepares the reload of a load balancer. Each method raises Refused if it cannot be reloaded."""
 
     def __init__(self, plugins: PluginInstances) -> None:
         self._plugins = plugins
 
     def get_service(self, name: str) -> ReloadsService:
-        """A load balancer whose node has no service may be able to reload itself."""
+        """Return the plugin that reloads a load balancer.
+
+        One whose node has no service may be able to reload itself.
+        """
         if name not in self._plugins.services and isinstance(own := self._plugins.get_balancer(name), ReloadsService):
             return own
         service = self._plugins.get_service(name)

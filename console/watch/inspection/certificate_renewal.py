@@ -35,14 +35,17 @@ PROBE_ADDRESS = ""
 
 @runtime_checkable
 class FetchesCertificates(JudgesCertificates, Protocol):
-    """Only the bundled probe offers this."""
+    """A probe that can fetch the certificate at an address. Only the bundled one offers this."""
 
     async def fetch_certificate(self, address: str, port: int) -> bytes:
         """Return the unverified certificate at this address (empty: its own), or nothing. Never raises."""
 
 
 class RenewalInspector:
-    """For the present state of the cluster. Creating one, and each method, raises Refused."""
+    """Answers the questions about certificates, for the present state of the cluster.
+
+    Creating one, and each method, raises Refused.
+    """
 
     def __init__(self, plugins: PluginInstances, snapshot: Snapshot) -> None:
         ports = (prober.port for prober in plugins.probers)
@@ -65,7 +68,10 @@ class RenewalInspector:
         return Inspection(request=question.request, tls_role="balancer")
 
     async def inspect_files(self, question: Question) -> Inspection:
-        """Files that their program rejects have failed, and are not unknown."""
+        """Test the certificates in the files of a node.
+
+        Files that their program rejects have failed, and are not unknown.
+        """
         try:
             return await self._judge_files(question)
         except Refused as refusal:
@@ -93,7 +99,9 @@ class RenewalInspector:
         )
 
     async def find_server_defect(self, question: Question) -> Verification | None:
-        """Only if clients get the certificate of this server, accept it now, and would reject that in its files."""
+        """Return a failure if clients get this server's certificate, accept it now, and would
+        reject that in its files.
+        """
         addresses = self._list_addresses(question.node)
         if not any(await run_together(*(self._probe.try_handshake(*each) for each in addresses))):
             return None
@@ -128,7 +136,10 @@ class RenewalInspector:
         return bool(own) and own in others
 
     def _list_addresses(self, name: str) -> list[tuple[str, int]]:
-        """A load balancer with the clients may listen only on their address."""
+        """Return the hosts and ports at which a node offers its certificate.
+
+        A load balancer with the clients may listen only on their address.
+        """
         node = self._snapshot.find_node(name)
         if balancer := self._snapshot.find_balancer(name):
             hosts = [node.address] if node else []
@@ -146,7 +157,10 @@ class RenewalInspector:
         return await plugin.read_certificates([self._probe.get_certificate_name()])
 
     async def _read_server_files(self, name: str) -> Sequence[OfferedCertificate]:
-        """A service that cannot be read, such as that of PHP, matters only if no other has a certificate."""
+        """Return the certificates in the files of a server's services.
+
+        A service that cannot be read, such as that of PHP, matters only if no other has a certificate.
+        """
         service = self._plugins.get_service(name)
         problems = []
         files: list[OfferedCertificate] = []
@@ -169,7 +183,7 @@ class RenewalInspector:
 async def verify_server_certificate(
     plugins: PluginInstances, snapshot: Snapshot, question: Question
 ) -> Verification | None:
-    """For a plan. Never raises.
+    """Test the certificate in the files of a server, for a plan. Never raises.
 
     Clients never see the certificate of most servers, so only a proved defect is reported. So is a test without an
     answer, because that must not remove an earlier refusal.

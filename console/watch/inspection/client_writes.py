@@ -11,19 +11,25 @@ from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.watch.instances.plugin_instances import PluginInstances
 
 QUIET_PERIOD_S = 2.0
-"""It is a part of the downtime, so it is short. A task that pauses for longer is not noticed."""
+"""How long the database is watched for writes.
+
+It is a part of the downtime, so it is short. A task that pauses for longer is not noticed.
+"""
 
 
 @runtime_checkable
 class ListsWrites(Protocol):
-    """Only the bundled plugins offer this."""
+    """A plugin that can list the collections that clients write to. Only the bundled plugins offer this."""
 
     async def list_written_collections(self, period_s: float) -> list[str]:
-        """Return those that clients have changed within this time. Raises Refused."""
+        """Return the collections that clients have changed within this time. Raises Refused."""
 
 
 async def verify_no_writes(plugins: PluginInstances, snapshot: Snapshot) -> Verification:
-    """Running operations are read first, so that one that ends meanwhile is seen by its writes. Raises Refused."""
+    """Test that no client writes to the database. Raises Refused.
+
+    Running operations are read first, so that one that ends meanwhile is seen by its writes.
+    """
     plugin = plugins.replica_set
     primary = snapshot.replica_set.primary
     if primary is None:

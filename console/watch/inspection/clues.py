@@ -21,7 +21,10 @@ MAX_CLUES_PER_PLUGIN = 40
 async def read_clues(
     plugins: PluginInstances, node: str, *, period_s: float, secrets: Collection[str] = ()
 ) -> HostClues:
-    """Never raises: the error of one plugin is in `problem`, and the clues of the others are kept."""
+    """Return the clues of a node from all its plugins. Never raises.
+
+    The error of one plugin is in `problem`, and the clues of the others are kept.
+    """
     service = plugins.services.get(node)
     services = service.members if isinstance(service, ServiceGroup) else [service]
     ports: list[object] = [*services, plugins.host_facts, plugins.replica_set]

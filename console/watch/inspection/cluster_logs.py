@@ -20,11 +20,11 @@ DEFAULT_PERIOD_S = 900.0
 MAX_ASKED_NODES = 24
 
 ExcerptHandler = Callable[[Sequence[LogExcerpt]], object]
-"""Called with each answer of a node."""
+"""A function that is called with each answer of a node."""
 
 
 class OpenCluster(Protocol):
-    """A monitor. Its plugins and secrets change with its cluster file."""
+    """What a reader of logs needs of a monitor. Its plugins and secrets change with its cluster file."""
 
     plugins: PluginInstances
 
@@ -48,11 +48,11 @@ class LogGap(NamedTuple):
     source: str
     before: datetime | None
     size_bytes: int
-    """0 if it is unknown."""
+    """How much was left out; 0 if that is unknown."""
 
 
 def choose_nodes(snapshot: Snapshot, selected: str = "") -> NodeSample:
-    """All nodes in use; in a large cluster the selected one, then those in trouble.
+    """Return the nodes whose logs are read: all in use, or in a large cluster the selected one and those in trouble.
 
     The tiers take turns, because the cause of 1,000 failing servers is often in the log of one member.
     """
@@ -71,15 +71,18 @@ def choose_nodes(snapshot: Snapshot, selected: str = "") -> NodeSample:
 
 
 class ClusterLogReader:
-    """Passes on each entry once, however often it reads. It keeps no entries itself."""
+    """Reads the logs of some nodes, and passes on each entry once, however often it reads.
+
+    It keeps no entries itself.
+    """
 
     def __init__(self, cluster: OpenCluster, sample: NodeSample, period_s: float, *, problems_only: bool) -> None:
         self.sample = sample
         self.period_s = period_s
         self.awaited_nodes = set(sample.names)
-        """They have not answered since `read` was called."""
+        """The nodes that have not answered since `read` was called."""
         self.gaps: dict[tuple[str, str], LogGap] = {}
-        """By node and location."""
+        """What is missing in each log, by node and location."""
         self._cluster = cluster
         self._problems_only = problems_only
         self._positions: dict[str, dict[str, str]] = {node: {} for node in sample.names}

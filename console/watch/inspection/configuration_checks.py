@@ -17,7 +17,7 @@ from console.ports.protocols.node import NamesProgram
 from console.watch.instances.service_group import ServiceGroup, combine_verifications
 
 TEST_TIMEOUT_S = 12.0
-"""The tests of the process and of the configuration must end within the time limit of an inspection."""
+"""The time limit of one test. Those of the process and of the configuration must end within that of an inspection."""
 UNANSWERED_CODES = (
     ReasonCode.NO_ANSWER,
     ReasonCode.CONNECTION_CLOSED,
@@ -61,7 +61,10 @@ async def verify_node_configuration(
 
 
 async def run_test(test: Awaitable[Verification | None], timeout_s: float = TEST_TIMEOUT_S) -> Verification | None:
-    """Never raises: the failure of one test must not hide a mismatch that another has found."""
+    """Return the result of a test, or an unknown result if it raises or takes too long.
+
+    The failure of one test must not hide a mismatch that another has found.
+    """
     try:
         result = await asyncio.wait_for(test, timeout_s)
     except (Refused, ShellError) as problem:
@@ -72,7 +75,7 @@ async def run_test(test: Awaitable[Verification | None], timeout_s: float = TEST
 
 
 async def read_program_name(plugin: object, timeout_s: float = TEST_TIMEOUT_S) -> str:
-    """Empty if it is unknown; the test of the plugin then reports why."""
+    """Return the name of the program that a plugin tests; empty if unknown. The plugin's test then reports why."""
     if supports(plugin, NamesProgram):
         with suppress(Exception):
             return await asyncio.wait_for(plugin.read_program_name(), timeout_s)

@@ -28,7 +28,7 @@ def compare_keys(snapshot: Snapshot, name: str) -> Preparation:
 
 
 async def examine_files(plugins: PluginInstances, node: str, found: Preparation) -> Preparation:
-    """The same, with the backup that each of its files gets, or with the reason why the console cannot place one."""
+    """Return the preparation with the backup that each file gets, or with the reason why one cannot be placed."""
     corrections = found.corrections
     if corrections is None or corrections.obstacle:
         return found
@@ -40,7 +40,7 @@ async def examine_files(plugins: PluginInstances, node: str, found: Preparation)
 
 
 async def _examine_file(plugins: PluginInstances, node: str, file: NeededFile) -> NeededFile:
-    """Raises Refused."""
+    """Return the file with whether it is new, and the number of its backup. Raises Refused if it cannot be placed."""
     state = await plugins.open_files(node).describe(file.path)
     if not (file.owner or state.exists):
         raise Refused(f"{file.path} does not exist on {node}")
@@ -55,7 +55,7 @@ async def _examine_file(plugins: PluginInstances, node: str, file: NeededFile) -
 
 
 async def list_units_to_enable(plugins: PluginInstances, node: str) -> tuple[str, ...]:
-    """Empty if the node would still not start at boot afterwards."""
+    """Return the units that must be enabled for a node to start at boot; none if it would still not start then."""
     services = plugins.list_services(node, EnablesAtBoot)
     try:
         answers = await run_together(*(service.is_disabled_at_boot() for service in services))

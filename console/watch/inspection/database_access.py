@@ -23,7 +23,10 @@ READ_TIMEOUT_S = 10.0
 async def read_database_access(
     plugins: PluginInstances, snapshot: Snapshot, query: AccessQuery
 ) -> tuple[DatabaseAccess, ...]:
-    """Empty if there is nothing to ask, or no way to. Never raises."""
+    """Return what the servers report about their access to the replica set. Never raises.
+
+    The result is empty if there is nothing to ask, or no way to.
+    """
     reader = plugins.host_facts
     is_needed = (
         snapshot.find_member_of_service(query.stopped_node) if query.stopped_node else snapshot.replica_set.members
@@ -49,7 +52,10 @@ async def read_database_access(
             return DatabaseAccess(server=name, paths_problem=describe_plugin_failure(error, READ_TIMEOUT_S))
 
     async def ask_again_if_slow(server: AppServer) -> DatabaseAccess:
-        """A broken path refuses plans, and one timeout on a busy server does not prove it."""
+        """Ask a server, and once more after a timeout.
+
+        A broken path refuses plans, and one timeout on a busy server does not prove it.
+        """
         access = await ask(server)
         is_slow = any(classify(path.port_problem).code is ReasonCode.NO_ANSWER for path in access.paths)
         repeated = await ask(server) if is_slow else access
@@ -67,7 +73,10 @@ async def read_database_access(
 
 
 def choose_servers(snapshot: Snapshot, shell_name_by_node: Mapping[str, str]) -> list[AppServer]:
-    """Those with clients first, from each failure domain in turn, because a domain often has its own firewall."""
+    """Return the servers to ask.
+
+    Those with clients come first, from each failure domain in turn, because a domain often has its own firewall.
+    """
     serving = list_servers_with_clients(snapshot)
     servers_by_domain: dict[str, list[AppServer]] = {}
     for server in snapshot.app_servers:

@@ -15,7 +15,10 @@ from console.ports.protocols import Shell
 DNS_TIMEOUT_S = 2.0
 HOST_LOOKUP_TIMEOUT_S = 5.0
 ATTEMPTS_HERE = 3
-"""Together they outlast the 5 s after which a resolver asks its second name server."""
+"""How often a lookup is tried.
+
+Together the attempts outlast the 5 s after which a resolver asks its second name server.
+"""
 ATTEMPTS_ON_HOST = 2
 
 
@@ -44,13 +47,16 @@ async def resolve_hosts(hosts: Iterable[str]) -> ResolvedHostsView:
 
 
 async def resolve_here(host: str) -> str:
-    """One address; empty for an unknown name. Raises LookupUnanswered."""
+    """Return one address of a host, as this machine resolves it; empty for an unknown name. Raises LookupUnanswered."""
     ips = await _repeat_lookup(lambda: _look_up_here(host), ATTEMPTS_HERE)
     return ips[0] if ips else ""
 
 
 async def resolve_on_host(shell: Shell, host: str) -> str:
-    """The address that programs there prefer; empty for an unknown name. Raises ShellError or LookupUnanswered."""
+    """Return the address of a name that programs on a host prefer; empty for an unknown name.
+
+    Raises ShellError or LookupUnanswered.
+    """
     ips = await _repeat_lookup(lambda: _look_up_on_host(shell, host), ATTEMPTS_ON_HOST)
     return ips[0] if ips else ""
 

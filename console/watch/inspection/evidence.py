@@ -27,19 +27,22 @@ from console.watch.inspection.running import read_operations
 from console.watch.instances.plugin_instances import PluginInstances
 
 PERIOD_S = 24 * 3600.0
-"""A process may have ended hours before anyone opens a console. The readers limit the size."""
+"""How far back the hosts are asked.
+
+A process may have ended hours before anyone opens a console. The readers limit the size.
+"""
 FIRST_READ_DELAY = timedelta(seconds=1)
-"""A shorter finding, as in a step-down, costs no read."""
+"""How long a finding must last before hosts are asked. A shorter one, as in a step-down, costs no read."""
 MIN_READ_INTERVAL = timedelta(seconds=4)
 MAX_READ_INTERVAL = timedelta(seconds=60)
 READS_PER_AGE = 6
-"""The interval grows with the age of the fault: after a minute it is 10 s."""
+"""The age of a fault, divided by this, is the interval between reads: after a minute it is 10 s."""
 MAX_BUSY_SHARE = 0.5
-"""A host that answers slowly works for these reads at most this share of the time."""
+"""The largest share of the time that a host which answers slowly works for these reads."""
 MAX_FAULT_PAUSE = timedelta(seconds=10)
-"""A finding that follows another one on the same nodes within this time is the same fault under a better name."""
+"""The time within which a finding that follows another on the same nodes is the same fault under a better name."""
 MAX_RETURN_PAUSE = timedelta(minutes=10)
-"""The beginning of a fault is kept this long, in case that its finding returns."""
+"""How long the beginning of a fault is kept, in case its finding returns."""
 
 
 class EvidenceSource(Protocol):
@@ -98,7 +101,7 @@ class EvidenceGatherer:
             self._follow_named_addresses(faults.values(), snapshot)
 
     async def wait_for_answers(self, timeout_s: float) -> bool:
-        """Return whether any answer was outstanding."""
+        """Wait for the outstanding answers, and return whether there were any."""
         if pending := [task for task in (*self._reads.values(), self._lookup) if task and not task.done()]:
             await asyncio.wait(pending, timeout=timeout_s)
         return bool(pending)
@@ -135,12 +138,15 @@ class EvidenceGatherer:
         return Fault(scope=scope, noticed_at=snapshot.at, is_time_known=is_time_known, now=snapshot.at)
 
     def _list_nodes(self, fault: Fault) -> list[str]:
-        """Those of its scope, and those whose address an error names."""
+        """Return the nodes to ask about a fault: those of its scope, and those whose address an error names."""
         services = filter(None, (evidence.named_service for evidence in self.evidence))
         return [*fault.scope.nodes, *(node for service in services for node in service.nodes)]
 
     def _forget_other_nodes(self) -> None:
-        """After a change of the cluster file, a name may mean another host, so all are asked again."""
+        """Forget the reports of the nodes that no fault needs.
+
+        After a change of the cluster file, a name may mean another host, so all are asked again.
+        """
         is_same_file = self._plugins is self._source.plugins
         self._plugins = self._source.plugins
         needed = {node for fault in self._faults.values() for node in self._list_nodes(fault) if is_same_file}
@@ -202,7 +208,10 @@ def _is_worth_reading(fault: Fault) -> bool:
 
 
 def _is_continued(fault: Fault, affected: Collection[str]) -> bool:
-    """A young fault may spread. An old one, such as a server that is down since yesterday, does not date a new one."""
+    """Whether a finding on these nodes continues a known fault.
+
+    A young fault may spread. An old one, such as a server that is down since yesterday, does not date a new one.
+    """
     if fault.now - fault.noticed_at > MAX_READ_INTERVAL:
         return set(affected) <= set(fault.scope.affected)
     return not set(affected).isdisjoint((*fault.scope.affected, *fault.scope.below))

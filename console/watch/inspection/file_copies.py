@@ -26,7 +26,7 @@ lazy from console.cluster.evidence.file_difference import list_changed_lines
 
 MAX_SOURCE_BYTES = 16 * 2**20
 NEW_FILE_MODE_MASK = 0o755
-"""A new file gets the mode of its source, but only its owner may write to it."""
+"""The bits of its source's mode that a new file gets. Only its owner may write to it."""
 BROWSER_REFUSAL = "the console copies no files in a browser"
 LAB_REFUSAL = "all nodes of a lab are your own machine, so no file is copied there"
 _MARK_KEY = secrets.token_bytes(32)
@@ -44,7 +44,7 @@ class SourceFile(Immutable):
 
 
 async def read_source(source: str) -> SourceFile:
-    """Raises Refused with the fix."""
+    """Read a file of the console's machine that is to be copied. Raises Refused with the fix."""
     try:
         return await asyncio.to_thread(_read_source, Path(source))
     except OSError as error:
@@ -79,7 +79,7 @@ async def open_real_files(plugins: PluginInstances, node: str) -> HostFiles:
 
 
 class CopyInspector:
-    """Its methods raise Refused."""
+    """Answers the questions about a file that a runbook copies. Its methods raise Refused."""
 
     def __init__(self, plugins: PluginInstances) -> None:
         self._plugins = plugins
@@ -102,7 +102,7 @@ class CopyInspector:
         return Inspection(request=question.request, file_comparison=comparison)
 
     async def inspect_backup(self, question: questions.BackupQuestion) -> Inspection:
-        """The test passes while the host keeps what was at the path before the copy."""
+        """Test that the host still keeps what was at the path before the copy."""
         files = await open_real_files(self._plugins, question.node)
         is_kept = await files.has_backup(NeededFile(path=question.path, backup_number=question.backup_number))
         return Inspection(request=question.request, verification=Verification(is_kept, "kept" if is_kept else "none"))

@@ -25,9 +25,9 @@ class HostReport(Immutable, kw_only=True):
     nodes: tuple[str, ...] = ()
     """The nodes on this host; none for a jump host."""
     route: Route | None = None
-    """None if the shell's plugin does not report it."""
+    """How SSH reaches it; None if the shell's plugin does not report that."""
     key: HostKey | None = None
-    """None if it was not read yet, or if the plugin does not report it."""
+    """Its host key; None if it was not read yet, or if the plugin does not report it."""
     round_trip_ms: float | None = None
     problem: str = ""
     """Why it cannot be reached, with the fix; empty if it answers."""
@@ -53,7 +53,7 @@ def list_jump_names(route: Route) -> list[str]:
 
 
 def describe_route(route: Route) -> str:
-    """`ops@10.0.0.5:22 through bastion`."""
+    """Return a route as a text, such as `ops@10.0.0.5:22 through bastion`."""
     through = f" through {', '.join(list_jump_names(route))}" if route.jumps else ""
     proxy = " through a proxy" if route.has_proxy else ""
     return f"{route.user}@{route.address}:{route.port}{through}{proxy}"

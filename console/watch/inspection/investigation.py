@@ -15,16 +15,22 @@ lazy from console.watch.inspection.evidence import EvidenceGatherer, EvidenceSou
 
 MAX_CAUSES = 3
 MARGIN_CODES = ("last-serving-server", "no-spare-vote")
-"""If a fault has used up the margin, that fault is the cause. Otherwise it was planned, and nothing fails."""
+"""The findings on a lost margin, for which no host is asked.
+
+If a fault has used up the margin, that fault is the cause. Otherwise it was planned, and nothing fails.
+"""
 FIRST_FINDINGS_TIME = timedelta(seconds=6)
-"""Counters need a few reads, so a finding from the first seconds of a console may be much older."""
+"""The time after the start in which a finding may be much older than it seems. Counters need a few reads."""
 ANSWER_DELAY_S = 0.5
-"""Answers that arrive together cause one new snapshot."""
+"""How long new evidence waits, so that answers which arrive together cause one new snapshot."""
 ONE_SHOT_TIMEOUT_S = 5.0
 
 
 class Investigation:
-    """`publish` is called when there is something new to show."""
+    """Gathers the evidence on the causes in a monitor's snapshots.
+
+    It calls `publish` when there is something new to show.
+    """
 
     def __init__(self, source: EvidenceSource, tasks: TaskOwner, publish: Callable[[], object]) -> None:
         self._source = source
@@ -55,7 +61,7 @@ class Investigation:
         return replace(snapshot, evidence=self._gatherer.evidence) if self._gatherer else snapshot
 
     async def wait_for_evidence(self, snapshot: Snapshot) -> Snapshot:
-        """For a command that ends: the same findings, with what the hosts answer within a few seconds."""
+        """Return the snapshot with what the hosts answer within a few seconds, for a command that then ends."""
         self.observe(snapshot)
         end_s = time.monotonic() + ONE_SHOT_TIMEOUT_S
         while self._gatherer:
@@ -82,6 +88,9 @@ def _list_causes(snapshot: Snapshot) -> list[Finding]:
 
 
 def _is_explained(finding: Finding, snapshot: Snapshot) -> bool:
-    """After `move-address`, the logs of the former holder have only the errors of the fault that led to it."""
+    """Whether a finding needs no evidence.
+
+    After `move-address`, the logs of the former holder have only the errors of the fault that led to it.
+    """
     is_left_stopped = finding.code == "failover-unavailable" and snapshot.find_planned_stop(finding.subject) is not None
     return is_left_stopped or finding.code in MARGIN_CODES

@@ -47,7 +47,7 @@ class JoinInspector:
         )
 
     async def inspect_member(self, question: NewMemberQuestion) -> Inspection:
-        """Raises Refused."""
+        """Compare a new member with its peers, and test its kernel. Raises Refused."""
         snapshot = self._get_snapshot()
         primary = snapshot.replica_set.primary
         preparation, kernel, units = await run_together(
@@ -63,7 +63,11 @@ class JoinInspector:
         return found and await examine_files(self._plugins, name, found)
 
     async def _compare_server(self, name: str) -> Preparation:
-        """Files are read rarely, but an open plan must notice when wrong or unreadable ones were corrected."""
+        """Return the keys that a new server needs.
+
+        Files are read rarely, so wrong or unreadable ones are read again: an open plan must notice when they were
+        corrected.
+        """
         snapshot = self._get_snapshot()
         own = snapshot.find_installation(name)
         is_unread = any(item.read_error for item in own.items) if own else name in self._plugins.installation_readers
@@ -82,7 +86,10 @@ class JoinInspector:
         return dict(zip(balancers, ips, strict=True))
 
     async def _resolve_for(self, balancer: str, host: str) -> str | None:
-        """On the load balancer's host if that can be asked: the console may know another address for the name."""
+        """Resolve a name for a load balancer, on its host if that can be asked.
+
+        The console may know another address for the name.
+        """
         plugins = self._plugins
         shell = find_shell_name(plugins, InspectionTopic.BALANCER_MACHINE, balancer) or plugins.shell_name_by_node.get(
             balancer

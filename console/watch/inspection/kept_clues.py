@@ -18,7 +18,7 @@ MAX_PAUSE_S = 40.0
 
 
 class KeptClues:
-    """For one node, during one fault."""
+    """Reads and keeps the clues of one node during one fault."""
 
     def __init__(self, plugins: PluginInstances, node: str, period_s: float) -> None:
         self._plugins = plugins
@@ -31,7 +31,7 @@ class KeptClues:
         self._due_s = 0.0
 
     async def read(self, snapshot: Snapshot, secrets: Collection[str]) -> HostClues:
-        """Never raises."""
+        """Return the kept clues if they are still valid, or else read them again. Never raises."""
         began_s = time.monotonic()
         causes = {finding.key for finding in snapshot.findings if not finding.cause}
         may_keep = self._stamps and began_s < self._due_s and causes == self._causes
@@ -51,7 +51,10 @@ class KeptClues:
 
 
 def _summarize(result: HostClues) -> object:
-    """The text about a resource has figures that differ in each read."""
+    """Return a value that is equal for the same clues.
+
+    The text about a resource is left out, because its figures differ in each read.
+    """
     return result.problem, {
         (clue.subject, clue.resource if clue.kind is ClueKind.RESOURCE else clue.text) for clue in result.clues
     }

@@ -16,7 +16,7 @@ from console.watch.instances.service_group import combine_verifications
 
 
 def get_host_boot(plugins: PluginInstances, node: str) -> HostBoot:
-    """Raises Refused."""
+    """Return the reader of what the host of a node does at boot. Raises Refused if its host is not read."""
     if node not in plugins.shell_name_by_node or not supports(plugins.host_facts, InspectsHostBoot):
         raise Refused("its host is not read")
     return plugins.host_facts.make_host_boot(node)
@@ -32,7 +32,10 @@ async def find_reboot_reason(host: HostBoot, kernels: Kernels) -> str:
 def verify_next_kernel(
     plugins: PluginInstances, snapshot: Snapshot, node: Node, kernels: Kernels
 ) -> Verification | None:
-    """None for a node that is no member. A stopped one reports no version, so that of the Primary stands in."""
+    """Test that a member runs on the kernel of its next boot; None for a node that is no member.
+
+    A stopped one reports no version, so that of the Primary stands in.
+    """
     if "member" not in node.roles:
         return None
     if not supports(plugins.replica_set, JudgesKernels):
@@ -43,7 +46,7 @@ def verify_next_kernel(
 
 
 async def verify_running_kernel(plugins: PluginInstances, snapshot: Snapshot, name: str, version: str) -> Verification:
-    """For a version that is about to be used on the host of this node."""
+    """Test that a version of the database runs on the kernel that the host of this node has now."""
     if not supports(plugins.replica_set, JudgesKernels):
         return UNSUPPORTED
     kernel = ""

@@ -12,7 +12,7 @@ from console.cluster.evidence.log_entries import LogEntry, LogExcerpt
 MAX_GROUPS_PER_NODE = 100
 MAX_COMPLETE_ENTRIES_PER_NODE = 500
 MAX_COMPLETE_ENTRIES_PER_GROUP = 100
-"""On each node."""
+"""The most complete entries that are kept of one group on one node."""
 MAX_TIMES_PER_NODE = 10_000
 MAX_MERGED_ENTRIES = 2000
 
@@ -29,7 +29,7 @@ class CountedEntries:
 
     def __init__(self, known_since: datetime) -> None:
         self.known_since = known_since
-        """Its log was read back to this time."""
+        """The time back to which its log was read."""
         self.complete: list[LogEntry] = []
         self.occurrences: novelty.Occurrences = ()
 
@@ -67,11 +67,14 @@ class ErrorBuffer:
 
     def __init__(self, period_s: float) -> None:
         self.dropped_counts: Counter[str] = Counter()
-        """By node: the entries of the groups for which there was no room."""
+        """The number of entries in the groups for which there was no room, by node."""
         self._period_s = period_s
         self._entries: dict[str, dict[GroupKey, CountedEntries]] = {}
         self._first_read_since: dict[tuple[str, str], datetime | None] = {}
-        """By node and location: `complete_since` of the first read. A later gap does not make that past unknown."""
+        """The `complete_since` of each log's first read, by node and location.
+
+        A later gap does not make that past unknown.
+        """
 
     def add(self, excerpts: Iterable[LogExcerpt], now: datetime) -> None:
         since = now - timedelta(seconds=self._period_s)
@@ -82,7 +85,7 @@ class ErrorBuffer:
             self._trim(node, since)
 
     def list_groups(self) -> CountedGroups:
-        """They are valid until the next `add`."""
+        """Return the entries of each group, by node. They are valid until the next `add`."""
         groups: dict[GroupKey, dict[str, CountedEntries]] = {}
         for node in sorted(self._entries):
             for key, entries in self._entries[node].items():
@@ -90,7 +93,7 @@ class ErrorBuffer:
         return groups
 
     def list_complete_entries(self, key: GroupKey) -> list[NodeEntry]:
-        """The oldest first."""
+        """Return the complete entries of one group from all nodes, the oldest first."""
         return merge_by_time((node, by_key[key].complete) for node, by_key in self._entries.items() if key in by_key)
 
     def _add_log(self, log: LogExcerpt, since: datetime) -> None:
@@ -104,7 +107,10 @@ class ErrorBuffer:
             by_key.setdefault(key, CountedEntries(known_since)).extend(entries)
 
     def _trim(self, node: str, since: datetime) -> None:
-        """Messages that came only once are dropped first: an attacker causes one for each user name that it tries."""
+        """Keep the groups of a node within its limits.
+
+        Messages that came only once are dropped first: an attacker causes one for each user name that it tries.
+        """
         by_key = self._entries[node]
         ranked = sorted(by_key, key=lambda key: (by_key[key].count > 1, by_key[key].complete[-1].at), reverse=True)
         for rank, key in enumerate(ranked):
@@ -120,12 +126,15 @@ class LineBuffer:
 
     def __init__(self) -> None:
         self.dropped_counts: Counter[str] = Counter()
-        """By node: the entries for which there was no room."""
+        """The number of entries for which there was no room, by node."""
         self._entries: dict[tuple[str, str], list[LogEntry]] = {}
-        """By node and location."""
+        """The entries of each log, by node and location."""
 
     def add(self, excerpts: Iterable[LogExcerpt]) -> None:
-        """Each log has the same share of the room; long logs get what short ones do not need."""
+        """Add new entries, and drop the oldest ones that do not fit.
+
+        Each log has the same share of the room; long logs get what short ones do not need.
+        """
         for log in excerpts:
             self._entries.setdefault((log.node, log.location), []).extend(log.entries)
         room = MAX_MERGED_ENTRIES

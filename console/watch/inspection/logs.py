@@ -32,9 +32,9 @@ class LogTail(Immutable, kw_only=True):
     command: str = ""
     """The commands that read them, as typed on the node."""
     lines: tuple[str, ...] = ()
-    """The oldest first."""
+    """The lines, the oldest first."""
     records: tuple[LogRecord | None, ...] = ()
-    """For each line, the record in it; None if no plugin knows its format."""
+    """The record in each line; None if no plugin knows its format."""
     problem: str = ""
     """Why it cannot be read, with the fix; empty if it was read."""
     note: str = ""
@@ -103,7 +103,7 @@ def _format_remark(excerpt: LogExcerpt, *, is_named: bool) -> str:
 def _merge_lines(
     plugins: PluginInstances, excerpts: Sequence[LogExcerpt], count: int, secrets: Collection[str]
 ) -> list[tuple[str, LogRecord | None]]:
-    """Each log keeps its order."""
+    """Return the last lines of all logs, masked and merged by time, each with its record. Each log keeps its order."""
     entries = list(merge(*(excerpt.entries for excerpt in excerpts), key=lambda entry: entry.at))[-count:]
     lines = [
         line for entry in entries for line in _mask_text(plugins, entry.text or entry.message, secrets).split("\n")
@@ -115,7 +115,10 @@ def _merge_lines(
 
 
 def _mask_text(plugins: PluginInstances, text: str, secrets: Collection[str]) -> str:
-    """A member's record was masked by its structure when it was read, and scripts expect that it stays valid JSON."""
+    """Mask the text of an entry.
+
+    A member's record was masked by its structure when it was read, and scripts expect that it stays valid JSON.
+    """
     if supports(plugins.replica_set, ExplainsLog) and _parse_line(plugins.replica_set, text):
         return hide_secrets(text, secrets)
     return mask_log_text(text, secrets)

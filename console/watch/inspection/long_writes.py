@@ -14,14 +14,17 @@ BATCH_POLL_INTERVAL_S = 0.1
 
 @runtime_checkable
 class ListsOpenWrites(Protocol):
-    """Only the bundled plugins offer this."""
+    """A plugin that can list the open writes of a member. Only the bundled plugins offer this."""
 
     async def list_open_writes(self, member: str) -> OpenWrites:
         """Return the writes and transactions of its clients, however short. Raises Refused."""
 
 
 class LongWriteReader:
-    """Reads one member. It remembers since when each write has run, because a batch does not report that."""
+    """Reads the long writes of one member.
+
+    It remembers since when each write has run, because a batch does not report that.
+    """
 
     def __init__(self, plugin: ListsOpenWrites, member: str) -> None:
         self._plugin = plugin
@@ -29,7 +32,10 @@ class LongWriteReader:
         self._began_s: dict[str, float] = {}
 
     async def read(self) -> OpenWrites:
-        """A write that may be a batch is followed until it has ended or has become long. Raises Refused."""
+        """Return the long writes, the longest first. Raises Refused.
+
+        A write that may be a batch is followed until it has ended or has become long.
+        """
         found = await self._read_all()
         undecided = _find_undecided_ids(found)
         while undecided and found.accepts_writes:

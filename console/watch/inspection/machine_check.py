@@ -32,9 +32,12 @@ from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.service_identity import identify_services
 
 READ_TIMEOUT_S = 5.0
-"""For each question to a machine: one that is down must not delay a repair for long."""
+"""The time limit for each question to a machine. One that is down must not delay a repair for long."""
 RESOLVE_TIMEOUT_S = 0.5
-"""A bastion may get no answer from any name server, and must not wait for one in every plan."""
+"""The time limit for resolving names.
+
+A bastion may get no answer from any name server, and must not wait for one in every plan.
+"""
 
 
 def find_shell_name(plugins: PluginInstances, test: InspectionTopic, node: str) -> str:
@@ -62,7 +65,7 @@ class MachineCheck:
         virtual_ips: Collection[str],
         is_answering: bool,
     ) -> None:
-        """`is_answering`: the node works at present, as a server, a member or a load balancer."""
+        """Prepare the test. `is_answering` says that the node works now, as a server, a member or a load balancer."""
         self._plugins = plugins
         self._others = [other for other in nodes if not have_common_address(node, other)]
         self._node = node
@@ -73,7 +76,7 @@ class MachineCheck:
         self._resolved: dict[str, frozenset[str]] = {}
 
     async def verify(self) -> Verification | None:
-        """None if there is no connection to test."""
+        """Test that the connection leads to the node's own machine; None if there is no connection to test."""
         try:
             return await self._verify() if self._host else None
         except ShellError as error:
@@ -82,7 +85,10 @@ class MachineCheck:
             return Verification(None, str(describe_timeout(READ_TIMEOUT_S).add_context(self._host)), is_unanswered=True)
 
     async def _verify(self) -> Verification:
-        """In the usual case one command decides; other nodes are compared only if the own address is missing."""
+        """Ask the machine for its addresses, and judge them.
+
+        In the usual case one command decides; other nodes are compared only if the own address is missing.
+        """
         node = self._node
         machine = await self._read(self._host, [node])
         if self._find_evidence(node, machine) is not Evidence.ADDRESS:
@@ -118,7 +124,10 @@ class MachineCheck:
         return Verification(False, detail, self._describe_fix())
 
     async def _is_machine_of(self, other: NodeLine, machine: Machine) -> bool:
-        """Networks behind NAT may use the same addresses, and clones the same name: the other node is asked too."""
+        """Whether the machine that SSH has reached is that of another node.
+
+        Networks behind NAT may use the same addresses, and clones the same name: the other node is asked too.
+        """
         evidence = self._find_evidence(other, machine)
         own = self._find_evidence(self._node, machine)
         is_suspected = evidence > own and (own is Evidence.NONE or have_same_role_and_port(self._node, other))
@@ -133,7 +142,10 @@ class MachineCheck:
         return evidence is Evidence.ADDRESS
 
     def _may_share_service(self, other: NodeLine, machine: Machine) -> bool:
-        """One service on one machine cannot be two nodes. Without an address, the names show whose it is."""
+        """Whether the service that SSH reaches for this node may be that of the other node.
+
+        One service on one machine cannot be two nodes. Without an address, the names show whose it is.
+        """
         node = self._node
         if not have_same_role_and_port(node, other) or has_hostname(machine, node.name):
             return False

@@ -8,11 +8,14 @@ MAX_ASKED_HOSTS = 2
 
 
 class UnansweredNameError(ClusterFileError):
-    """It is unknown whether the name of a new host exists."""
+    """A lookup got no answer, so it is unknown whether the name of a new host exists."""
 
 
 class NameLookup:
-    """Remembers the lookups without an answer, because these must not be reported as an unknown name."""
+    """Resolves the names of new hosts.
+
+    Remembers the lookups without an answer, because these must not be reported as an unknown name.
+    """
 
     def __init__(self, file: ClusterFile, shells: Shells | None) -> None:
         names = list(file.shell_hosts_by_node.values())[:MAX_ASKED_HOSTS]
@@ -20,7 +23,7 @@ class NameLookup:
         self._unanswered: list[str] = []
 
     async def resolve(self, host: str) -> str:
-        """One address; empty if none was found."""
+        """Return one address of a host; empty if none was found."""
         if ip := await self._resolve_in_cluster(host):
             return ip
         try:
@@ -30,7 +33,7 @@ class NameLookup:
             return ""
 
     def require_answers(self) -> None:
-        """Raises UnansweredNameError if a name that was not found may still exist."""
+        """Raise UnansweredNameError if a name that was not found may still exist."""
         if self._unanswered:
             raise UnansweredNameError(
                 f"The lookup of {self._unanswered[0]} got no answer. "

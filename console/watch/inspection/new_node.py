@@ -40,7 +40,10 @@ def choose_machine_name(text: str) -> str:
 
 
 def choose_node_name(machine: str, role: str, taken: Collection[str]) -> str:
-    """As `init` does it: the first node of a machine has its name, and the others add their role."""
+    """Return the name for a new node of a machine, as `init` chooses it.
+
+    The first node has the name of the machine, and the others add their role.
+    """
     return f"{machine}-{SUFFIX_BY_ROLE[role]}" if machine in taken else machine
 
 
@@ -89,7 +92,7 @@ async def resolve_host(file: ClusterFile, shells: Shells | None, role: str, text
 
 
 async def require_address(file: ClusterFile, shells: Shells | None, role: str, text: str) -> str:
-    """`HOST[:PORT]` for a new node on this host, which may be a machine of the file. Raises ClusterFileError."""
+    """Return `HOST[:PORT]` for a new node on this host, which may be a machine of the file. Raises ClusterFileError."""
     listed = [node.address for node in file.layout.nodes if node.machine_name == text]
     try:
         resolved = (await resolve_host(file, shells, role, text)).rpartition("=")[2]
@@ -155,7 +158,10 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str, *, ma
 
 
 def _find_shared_settings(file: ClusterFile, role: str, name: str) -> dict[str, Any]:
-    """The settings of a single peer are not copied: they may name its own virtual machine."""
+    """Return the settings that all nodes of a role have in common.
+
+    Those of a single peer are not copied, except its port, because they may name its own virtual machine.
+    """
     peers = [node for node in file.table.nodes if role in node.roles]
     machines = {node.name: node.machine_name for node in file.layout.nodes}
     values = {key: [getattr(peer, key) for peer in peers] for key in (*NodeSettings.__struct_fields__, "health")}
@@ -168,7 +174,7 @@ def _find_shared_settings(file: ClusterFile, role: str, name: str) -> dict[str, 
 
 
 def _adapt_shell_name(peer: NodeTable, machine: str, name: str) -> str | None:
-    """`ops@db4` for `ops@db1`; None for an `ssh` that does not follow from the name."""
+    """Return a peer's `ssh` for a new name, as `ops@db4` for `ops@db1`; None if it does not follow from the name."""
     if not peer.ssh:
         return peer.ssh
     return peer.ssh.replace(machine, name) if machine in peer.ssh else None

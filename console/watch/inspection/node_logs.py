@@ -29,7 +29,10 @@ async def read_node_logs(
     secrets: Collection[str] = (),
     neighbours: frozenset[str] = frozenset(),
 ) -> tuple[LogExcerpt, ...]:
-    """One excerpt for each log; never raises. With the `positions` of the previous read, only later entries come."""
+    """Return one masked excerpt for each log of a node. Never raises.
+
+    With the `positions` of the previous read, only later entries come.
+    """
     request = LogRequest(
         node=node, period_s=period_s, problems_only=problems_only, positions=dict(positions), neighbours=neighbours
     )
@@ -42,7 +45,7 @@ async def read_node_logs(
 async def read_unmasked_entries(
     plugins: PluginInstances, request: LogRequest, secrets: Collection[str]
 ) -> tuple[LogExcerpt, ...]:
-    """At least one excerpt; never raises. Its problem is masked, and its entries are not."""
+    """Return at least one excerpt of a node's logs, with its problem masked, but not its entries. Never raises."""
     node = request.node
     request = replace(
         request,
@@ -88,7 +91,10 @@ def _explain_missing_logs(plugins: PluginInstances, node: str) -> str:
 
 
 def _remove_copies(excerpts: Sequence[LogExcerpt]) -> Iterator[LogExcerpt]:
-    """An entry is a copy if an earlier log has its message within a second; each original has one copy in a log."""
+    """Yield the excerpts without the entries that an earlier log has too.
+
+    An entry is a copy if that log has its message within a second; each original has one copy in a log.
+    """
     originals: Counter[tuple[str, int]] = Counter()
     for excerpt in excerpts:
         unmatched = originals.copy()

@@ -34,7 +34,7 @@ lazy from console.cluster.evidence.masking import mask_log_text
 
 MAX_DETAIL_LENGTH = 500
 FILE_SEARCH_TIMEOUT_S = 30.0
-"""For tests that first follow the includes of a configuration, with one read for each level."""
+"""The time limit for tests that first follow the includes of a configuration, with one read for each level."""
 NO_SERVICE = Verification(None, "the cluster file names no service", "set `service` in its [[nodes]] table")
 NO_TEST = Verification(None, "no test is known for its program, or its container is stopped")
 
@@ -59,10 +59,12 @@ class RebootInspection:
         self._paths: list[str] = []
         self._stamp: str | None = None
         self.has_hidden_files = node.has_shell
-        """`have_files_changed` can miss a change, which then only a new run notices."""
+        """Whether `have_files_changed` can miss a change, which then only a new run notices."""
 
     async def run(self) -> RebootReport:
-        """Never raises. Results from the machine of another node are dropped.
+        """Run all tests, and return their results. Never raises.
+
+        Results from the machine of another node are dropped.
 
         The stamp of the files is read before the programs test them, so that no later change goes unnoticed.
         """
@@ -87,7 +89,10 @@ class RebootInspection:
         return replace(report, **host_results, **program_results)
 
     async def have_files_changed(self) -> bool | None:
-        """Since `run`; None if that is unknown. It costs one command without root."""
+        """Whether the node's files have changed since `run`; None if that is unknown.
+
+        It costs one command without root.
+        """
         if self._stamp is not None:
             with suppress(Refused, ShellError, TimeoutError):
                 async with asyncio.timeout(TEST_TIMEOUT_S):
@@ -114,7 +119,10 @@ class RebootInspection:
         return await self._make_host().find_security_fault() if self._node.has_shell else None
 
     async def _verify_configuration(self) -> Verification:
-        """A test that would write is left out, also where a load balancer's plugin would run the same program."""
+        """Test the configuration of the node's programs.
+
+        A test that would write is left out, also where a load balancer's plugin would run the same program.
+        """
         programs = list(self._inspector.list_programs(self._node).values())
         substitutes = await run_together(*map(_replace_writing_test, self._service_boots))
         harmless = {}
@@ -136,7 +144,10 @@ class RebootInspection:
         return UNSUPPORTED if plugin else None
 
     async def _verify_data_mount(self) -> Verification | None:
-        """If the data directory of a member is unknown, each path of its service may be it."""
+        """Test that the data of a member would be mounted after a boot.
+
+        If the data directory of a member is unknown, each path of its service may be it.
+        """
         if "member" not in self._node.roles:
             return None
         paths = [self._data_path] if self._data_path else await self._list_service_paths()
@@ -180,7 +191,7 @@ class RebootInspection:
 
     @property
     def _is_whole_machine(self) -> bool:
-        """Its only service is a virtual machine."""
+        """Whether the only service of the node is a virtual machine."""
         return bool(self._node.service_identity.virtual_machine) and self._service_boots == [None]
 
     @property
@@ -192,7 +203,7 @@ class RebootInspection:
         return [path for paths in lists for path in paths]
 
     def _make_host(self) -> HostBoot:
-        """Raises Refused."""
+        """Return the reader of what the node's host does at boot. Raises Refused if its host is not read."""
         facts = self._plugins.host_facts
         if not self._node.has_shell or not supports(facts, InspectsHostBoot):
             raise Refused("its host is not read: check `ssh` of the node, and [facts] in the cluster file")
@@ -215,6 +226,9 @@ async def _run_tests(**tests: Awaitable[Verification | None]) -> dict[str, Verif
 
 
 def _mask(result: Verification) -> Verification:
-    """Programs quote their configuration in errors, and these results are recorded."""
+    """Return the result with its text masked.
+
+    Programs quote their configuration in errors, and results are recorded.
+    """
     detail = result.detail if result.is_passed else mask_log_text(result.detail)
     return replace(result, detail=clean(detail, MAX_DETAIL_LENGTH), fix=clean(result.fix, MAX_DETAIL_LENGTH))

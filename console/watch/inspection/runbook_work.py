@@ -18,7 +18,7 @@ BROWSER_REFUSAL = "the console runs no commands in a browser"
 
 
 class WorkInspector:
-    """Its methods raise Refused."""
+    """Answers the questions of runbooks. Its methods raise Refused."""
 
     def __init__(self, plugins: PluginInstances) -> None:
         self._plugins = plugins
@@ -34,7 +34,7 @@ class WorkInspector:
         return Inspection(request=question.request, command_state=state)
 
     async def inspect_reboot_need(self, question: questions.RebootNeedQuestion) -> Inspection:
-        """The test passes if no reboot is due."""
+        """Test whether a host needs a reboot. The test passes if none is due."""
         host = get_host_boot(self._plugins, question.node)
         kernels = await host.read_kernels()
         if reason := await find_reboot_reason(host, kernels):

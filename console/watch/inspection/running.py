@@ -17,7 +17,10 @@ POLL_INTERVAL_S = 2.0
 
 
 async def read_operations(plugins: PluginInstances, snapshot: Snapshot, member: str = "") -> list[MemberOperations]:
-    """Those of one member, or of all except arbiters; a failed read is in `problem`. Raises OperatorError."""
+    """Return the running operations of one member, or of all except arbiters. Raises OperatorError.
+
+    A failed read is in `problem`.
+    """
     plugin = plugins.replica_set
     names = [m.name for m in snapshot.replica_set.members if not m.arbiter]
     if not supports(plugin, ListsOperations):

@@ -43,7 +43,7 @@ WARNING_FIX = "correct it, unless clients get another certificate, such as that 
 FALLBACK_FIX = "correct or remove it: clients without the preferred type of key get it"
 NO_PROBE = Verification(None, "no probe has an https URL", "add a [[probes]] table with the URL that clients use")
 SHORT_TIMEOUT_S = 5.0
-"""For a test that is not reported if it has no result."""
+"""The time limit for a test that is not reported if it has no result."""
 
 
 class _Listener(Immutable):
@@ -54,7 +54,7 @@ class _Listener(Immutable):
 
 
 class SiteCertificateCheck:
-    """For one node, and the present state of the cluster."""
+    """Tests the certificates of one load balancer, in the present state of the cluster."""
 
     def __init__(
         self, plugins: PluginInstances, snapshot: Snapshot, name: str, *, is_pool_change: bool = False
@@ -81,7 +81,7 @@ class SiteCertificateCheck:
         return await run_test(self._verify_files(self._plugin))
 
     async def verify_for_boot(self) -> Verification | None:
-        """As `verify`, but a defect that is only a warning before a plan has not passed."""
+        """Test like `verify`, except that a defect which is only a warning before a plan has not passed."""
         result = await self.verify()
         if result and result.is_passed and result.fix:
             return Verification(None, f"it is unknown whether clients get {result.detail}", result.fix)
@@ -150,7 +150,10 @@ class SiteCertificateCheck:
 
 
 async def _offers_certificate(plugin: ReadsCertificates) -> bool:
-    """False after any error, because a site without a probe for TLS most likely has none."""
+    """Whether the load balancer's files have a certificate.
+
+    It is False after any error, because a site without a probe for TLS most likely has none.
+    """
     with suppress(Exception):
         return bool(await asyncio.wait_for(plugin.read_certificates(["localhost"]), SHORT_TIMEOUT_S))
     return False
@@ -162,12 +165,12 @@ def group_by_listener(offered: Sequence[OfferedCertificate]) -> dict[tuple[str, 
 
 
 def judge_listener(probe: JudgesCertificates, certificates: Sequence[OfferedCertificate]) -> Verification:
-    """One with several types of keys is as good as the worst of them."""
+    """Return the worst result of a listener's certificates. It has several if it has several types of keys."""
     return max((_judge_certificate(probe, each) for each in certificates), key=_rank_by_severity)
 
 
 def _rank_by_severity(result: Verification) -> tuple[bool, bool, bool]:
-    """A defect, then a warning, then what was not checked."""
+    """Return a sort key that is highest for a defect, then for a warning, then for what was not checked."""
     return result.is_passed is False, bool(result.is_passed and result.fix), result.is_passed is None
 
 

@@ -5,7 +5,7 @@ from console.ports.protocols.commands import CommandPort
 
 
 def make_command_port(context: Context | None = None, *, is_lab: bool = False) -> CommandPort:
-    """Without a context, it knows only the console's machine."""
+    """Return the plugin that runs commands. Without a context, it knows only the console's machine."""
     provider = PluginLoader((find_bundled_dir("plugins"),)).load("_commands", "commands")
     port: CommandPort = provider(context or Context(name="commands"), is_lab=is_lab)
     return port

@@ -15,7 +15,7 @@ class LogReader(ReadsLogs, Protocol):
 
 
 def make_log_reader(context: Context | None = None, application_directory: str = "") -> LogReader:
-    """Without a context, it reads only what the plugins of a node return."""
+    """Return the reader of logs. Without a context, it reads only what the plugins of a node return."""
     provider = PluginLoader((find_bundled_dir("plugins"),)).load("_logs", "logs")
     reader: LogReader = provider(context or Context(name="logs"), application_directory)
     return reader

@@ -54,7 +54,7 @@ from console.watch.instances.service_group import ServiceGroup
 from console.watch.instances.url_check import resolve_url
 
 CLOSE_TIMEOUT_S = 10.0
-"""More than any bundled plugin needs, even if its servers do not answer."""
+"""How long the plugins get to close. No bundled one needs more, even if its servers do not answer."""
 URL_DEADLINE_S = 5.0
 
 
@@ -97,7 +97,7 @@ class PluginFactory:
         return self.make(port, table, f"$.{port}", name or port) if table else None
 
     def make_for_nodes(self, port: str) -> dict[str, Any]:
-        """By name, the plugin of each node that has a table for this port."""
+        """Return the plugin of each node that has a table for this port, by the name of the node."""
         cluster = self._file.table
         plugins = {}
         for index, node in enumerate(cluster.nodes):
@@ -189,24 +189,24 @@ class PluginInstances(Immutable, kw_only=True):
     replica_set: ReplicaSetPort | None = None
     health: HealthCheck | None = None
     health_overrides: Mapping[str, HealthCheck] = field(default_factory=dict)
-    """Of application servers whose health check differs, by node."""
+    """The health checks of the application servers that have their own, by node."""
     shells: Shells | None = None
     host_facts: HostFacts | None = None
     shell_name_by_node: Mapping[str, str]
     """The shell name of each node that has a shell."""
     services: Mapping[str, ServicePort] = field(default_factory=dict)
-    """By node; nodes whose service is not declared are missing."""
+    """The plugin of each node's service; nodes whose service is not declared are missing."""
     size_plugins: Mapping[str, SizePort] = field(default_factory=dict)
     disk_plugins: Mapping[str, DiskPort] = field(default_factory=dict)
     failover_plugins: Mapping[str, FailoverPort] = field(default_factory=dict)
     installation_readers: Mapping[str, InstallationReader] = field(default_factory=dict)
-    """Of the application servers whose files are compared, by node."""
+    """The readers of the application servers whose files are compared, by node."""
     has_key_files: bool = False
-    """The application has an encryption key, which must be the same on all servers."""
+    """Whether the application has an encryption key, which must be the same on all servers."""
     after_edit: tuple[str, ...] = ()
     """The command that the site runs on a host after an edit."""
     journal_copies: Mapping[str, JournalCopy] = field(default_factory=dict)
-    """By name."""
+    """The copies of the journal, by name."""
     probers: tuple[Prober, ...] = ()
     member_nodes: tuple[str, ...] = ()
     get_log_reader: Callable[[], LogReader] = make_log_reader
@@ -256,7 +256,7 @@ class PluginInstances(Immutable, kw_only=True):
         await self.close()
 
     def get_balancer(self, name: str) -> BalancerPort:
-        """Raises Refused, with a suggestion, for an unknown name."""
+        """Return the plugin of a load balancer. Raises Refused, with a suggestion, for an unknown name."""
         if name in self.balancers:
             return self.balancers[name]
         known = ", ".join(self.balancers) or "none"
@@ -281,7 +281,7 @@ class PluginInstances(Immutable, kw_only=True):
         return _get_node_plugin(self.services, node, "service")
 
     def list_services[ProtocolT](self, node: str, protocol: type[ProtocolT]) -> list[ProtocolT]:
-        """Those of the node's services that have this capability."""
+        """Return those of the node's services that have this capability."""
         service = self.services.get(node)
         members = service.members if isinstance(service, ServiceGroup) else [service]
         return [member for member in members if isinstance(member, protocol)]
@@ -316,7 +316,11 @@ class PluginInstances(Immutable, kw_only=True):
         return permissions + await self._list_log_permissions(silent_hosts)
 
     async def _list_log_permissions(self, silent_hosts: set[str]) -> list[Permission]:
-        """They come last, because the search for logs has a short deadline, and SSH has few sessions for each host."""
+        """Return the permissions for reading logs.
+
+        They are asked for last, because the search for logs has a short deadline, and SSH has few sessions for each
+        host.
+        """
         shells = {} if isinstance(self.host_facts, ReadsLogs) else self.shell_name_by_node
         nodes = (node for node, shell in shells.items() if strip_jump_hosts(shell) not in silent_hosts)
         requests = (LogRequest(node=node, period_s=0, replica_set=self.replica_set) for node in nodes)
@@ -360,7 +364,7 @@ async def _close(*ports: object) -> None:
 
 
 def _find_site_name(probe: Mapping[str, Any]) -> str:
-    """Empty for an invalid URL, which the plugin of the probe reports."""
+    """Return the host name that a probe asks for; empty for an invalid URL, which the plugin of the probe reports."""
     try:
         return urlsplit(f"//{probe['host']}" if probe.get("host") else str(probe.get("url"))).hostname or ""
     except ValueError:
@@ -368,6 +372,6 @@ def _find_site_name(probe: Mapping[str, Any]) -> str:
 
 
 def _list_virtual_addresses(file: ClusterFile) -> tuple[str, ...]:
-    """The plugin of each table reports an invalid value."""
+    """Return the virtual addresses in the cluster file. The plugin of each table reports an invalid value."""
     values = ((node.failover or {}).get("addresses") for node in file.table.nodes)
     return tuple(str(address) for value in values if isinstance(value, list) for address in value)

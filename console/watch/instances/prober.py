@@ -36,21 +36,24 @@ RETRIES_ON_TIMEOUT = 2
 """Further requests after a server error, and when an answer is missing or slow."""
 MAX_RETRY_BUDGET = 3 * RETRIES_ON_ERROR
 RETRY_BUDGET_PER_S = 0.2
-"""Enough to see a fault begin and end, but no steady load on a site whose state keeps changing."""
+"""How fast the budget for retries grows.
+
+It is enough to see a fault begin and end, but no steady load on a site whose state keeps changing.
+"""
 DECISIVE_REPLY_COUNT = 12
-"""So many equal results in a row end "partly". If one server of three fails, their chance is below 1 %."""
+"""The number of equal results in a row that end "partly". If one server of three fails, their chance is below 1 %."""
 SLOW_REPLY_THRESHOLD_S = 1.0
 PROBE_ROUNDS_TO_KEEP = 2
 RATE_LIMIT_PAUSE_S = 1.0
 RATE_LIMIT_MEMORY_S = 300.0
-"""After HTTP 429, one request confirms it after the pause, and rounds begin with a single request for this long."""
+"""How long rounds begin with a single request after HTTP 429. One request confirms that status, after the pause."""
 INCONCLUSIVE_FIX = "set `expect_status` of the probe if that is the normal answer"
 NETWORK_FAILURE_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.UNRESOLVED_NAME)
 LOCAL_TIMEOUT_REASON = "it timed out while this console did not run on time"
 
 
 class Prober:
-    """The last rounds of one probe."""
+    """Sends the rounds of one probe, and remembers the last ones."""
 
     def __init__(self, name: str, balancer: str, port: ProbePort) -> None:
         self.port = port
@@ -62,7 +65,7 @@ class Prober:
         self._outcomes = Traffic()
         self._has_succeeded = False
         self.has_trusted_site = False
-        """It has verified the site's certificate, in this console or in an earlier one."""
+        """Whether it has verified the site's certificate, in this console or in an earlier one."""
         self._limited_until_s = -math.inf
         self._latest = self.empty_result
         self._replies: deque[ProbeReply] = deque(maxlen=DECISIVE_REPLY_COUNT)
@@ -81,7 +84,7 @@ class Prober:
 
     @property
     def latency_s(self) -> float:
-        """Of its latest success; 0 if unknown."""
+        """The response time of its latest success; 0 if unknown."""
         return (self._latest.latency_ms or 0.0) / 1000
 
     async def run_round(
@@ -130,7 +133,10 @@ class Prober:
         return reply
 
     async def send_to(self, address: str) -> ProbeReply:
-        """One request to another host, for a plugin that can do that. It does not change the result of this probe."""
+        """Send one request to another host, for a plugin that can do that.
+
+        It does not change the result of this probe.
+        """
         return self._judge_reply(await cast(ProbesOtherAddress, self.port).look_at(address))
 
     def lacks_setting(self, reply: ProbeReply) -> bool:
@@ -138,7 +144,10 @@ class Prober:
         return bool(reply.setup_fix) and not self.has_trusted_site
 
     def count_outcome(self, reply: ProbeReply) -> None:
-        """An address that has never answered may be closed only for this console."""
+        """Count a reply as a success or a failure for clients.
+
+        An address that has never answered may be closed only for this console, so that is not counted.
+        """
         if self.lacks_setting(reply):
             return
         if not reply.failure:
@@ -152,7 +161,9 @@ class Prober:
         self._latest = self.empty_result
 
     def _choose_round_size(self, *, counted: bool, is_fault_counted: bool) -> int:
-        """One request, unless only this probe can show whether some servers fail."""
+        """Return the number of requests for the next round: one, unless only this probe can show whether some servers
+        fail.
+        """
         if self.result is SuccessState.NO or time.monotonic() < self._limited_until_s:
             return 1
         if self.result is not SuccessState.PARTLY:
@@ -163,7 +174,7 @@ class Prober:
         return PROBES_PER_ROUND + (self._take_retries() if self._was_fault_counted else 0)
 
     def _take_retries(self) -> int:
-        """RETRIES_ON_ERROR, or 0 if the budget is used up."""
+        """Take RETRIES_ON_ERROR from the budget, and return that number; 0 if the budget is used up."""
         now_s = time.monotonic()
         budget = min(MAX_RETRY_BUDGET, self._retry_budget + RETRY_BUDGET_PER_S * (now_s - self._retried_s))
         retries = RETRIES_ON_ERROR if budget >= RETRIES_ON_ERROR else 0
@@ -172,7 +183,10 @@ class Prober:
         return retries
 
     def _count_retries(self, replies: list[ProbeReply], *, is_slow: bool) -> int:
-        """Further requests only confirm a change of the result: a site that is known to fail needs no more load."""
+        """Return how many further requests this round needs.
+
+        They only confirm a change of the result, because a site that is known to fail needs no more load.
+        """
         has_success = any(not reply.failure for reply in replies)
         if self.result is SuccessState.PARTLY or (self.result is SuccessState.NO and not has_success):
             return 0
@@ -238,7 +252,10 @@ class Prober:
             return list(await run_together(*requests))
 
     def _judge_reply(self, reply: ProbeReply) -> ProbeReply:
-        """A refusal is a failure once the address has succeeded: 403 after 200 is one, 401 from the start is not."""
+        """Return the reply, as a failure if it is a refusal and the address has succeeded before.
+
+        So 403 after 200 is a failure, and 401 from the start is not.
+        """
         self.has_trusted_site |= reply.certificate_expires_at is not None
         if reply.is_inconclusive and self._has_succeeded:
             return replace(reply, failure=ProbeFailure.ERROR)
@@ -249,7 +266,10 @@ class Prober:
 
 
 def _add_failure(probe: Probe, result: SuccessState, reply: ProbeReply) -> Probe:
-    """The page is masked like a log, because its title may be the text of an exception."""
+    """Return the probe with the failure of this reply.
+
+    The page is masked like a log, because its title may be the text of an exception.
+    """
     page = None
     if reply.status and (reply.page_title or reply.retry_after):
         title, retry_after = (clean(mask_log_text(text)) for text in (reply.page_title, reply.retry_after))
@@ -266,19 +286,21 @@ def _is_rate_limited(reply: ProbeReply) -> bool:
 
 
 def is_failure_of_site(reply: ProbeReply) -> bool:
-    """It has failed, and neither because of this console's tunnel nor because of its rate of requests."""
+    """Whether a request has failed, and not because of this console's tunnel or its rate of requests."""
     is_own = _is_rate_limited(reply) or classify(reply.reason).code in TUNNEL_FAILURES
     return reply.failure is not None and not is_own
 
 
 def is_conclusive_failure(reply: ProbeReply) -> bool:
-    """Something has accepted the connection and then failed, so the network of this console is not the cause."""
+    """Whether something has accepted the connection and then failed, so the network of this console
+    is not the cause.
+    """
     is_unreached = reply.failure is ProbeFailure.UNREACHED and classify(reply.reason).code in NETWORK_FAILURE_CODES
     return is_failure_of_site(reply) and not is_unreached
 
 
 def count_answer(reply: ProbeReply) -> Traffic:
-    """As a load balancer counts it: by its status, whatever was expected."""
+    """Return the outcome of a reply as a load balancer counts it: by its status, whatever was expected."""
     if is_timeout(reply):
         return Traffic(abandoned=1)
     if reply.status is None:

@@ -59,7 +59,10 @@ class ServiceGroup:
         )
 
     async def turn(self, verb: Verb) -> None:
-        """After a refusal, the rollback of the step reverses the services before it."""
+        """Start or stop all services in their order.
+
+        After a refusal, the rollback of the step reverses the services before it.
+        """
         for service in self._order(verb):
             await service.turn(verb)
 
@@ -67,7 +70,7 @@ class ServiceGroup:
         return " && ".join(service.command(verb) for service in self._order(verb))
 
     async def verify_process(self, process: NodeProcess) -> Verification:
-        """One of its services must run the process."""
+        """Test that one of the services runs the process."""
         testers = [service for service in self._services.values() if isinstance(service, VerifiesProcess)]
         results = await run_together(*(service.verify_process(process) for service in testers))
         if result := _find_first(results, (True, False, None)):
@@ -75,7 +78,7 @@ class ServiceGroup:
         raise Refused(UNSUPPORTED_REASON)
 
     async def verify_configuration(self, node: str) -> Verification | None:
-        """Each of its services must be able to start."""
+        """Test that each of the services is able to start."""
         testers = [service for service in self._services.values() if isinstance(service, VerifiesConfiguration)]
         results = await run_together(*(service.verify_configuration(node) for service in testers))
         return combine_verifications(results)

@@ -15,12 +15,12 @@ DIGEST_LENGTH = 8
 
 
 def identify_services(services: Mapping[str, ServicePort], nodes: Sequence[NodeLine]) -> dict[str, ServiceIdentity]:
-    """By name, for each of these nodes that has a service."""
+    """Return the identity of each of these nodes' services, by the name of the node."""
     return {node.name: _identify(services[node.name], node.service_units) for node in nodes if node.name in services}
 
 
 def _identify(service: ServicePort, units: Sequence[str]) -> ServiceIdentity:
-    """`units` are those of its table; systemd takes `nginx` for `nginx.service`."""
+    """Return the identity of one service. `units` are those of its table; systemd takes `nginx` for `nginx.service`."""
     members = service.members if isinstance(service, ServiceGroup) else [service]
     names = [f"unit {unit.removesuffix('.service')}" for unit in units] or map(_find_name, members)
     parts = tuple(_make_digest(name) for name in names if name)
@@ -29,7 +29,10 @@ def _identify(service: ServicePort, units: Sequence[str]) -> ServiceIdentity:
 
 
 def _find_name(service: ServicePort) -> str:
-    """Empty if it cannot be stopped."""
+    """Return what tells a service from others: its container, its name, or else its stop command.
+
+    The result is empty if the plugin gives none of these.
+    """
     if container := getattr(service, "container_name", ""):
         return f"container {container}"
     try:

@@ -47,14 +47,14 @@ CONFIRMING_ROUNDS = 3
 
 
 class _Quality(IntEnum):
-    """Of an answer; higher is better."""
+    """The quality of an answer; higher is better."""
 
     MISSING = auto()
     UNTRUSTED = auto()
     """TLS fails, so clients would fail here also after the servers have recovered."""
     WRONG = auto()
     REFUSED = auto()
-    """Such as 401, which may be normal."""
+    """A refusal such as 401, which may be normal."""
     GOOD = auto()
 
 
@@ -73,12 +73,15 @@ class _Sample(Immutable):
 
     @property
     def is_bound_to_virtual_address(self) -> bool:
-        """Then another program may answer at its own address."""
+        """Whether it listens on a virtual address itself. Another program may then answer at its own address."""
         return bool(set(self.host.addresses) & set(self.listeners or ()))
 
 
 class StandbyProber:
-    """Tests the holders too: they are the peers, and the standbys after the next move."""
+    """Probes each load balancer at its own address.
+
+    It tests the holders too, because they are the peers, and the standbys after the next move.
+    """
 
     def __init__(
         self,
@@ -87,7 +90,10 @@ class StandbyProber:
         count_reply: Callable[[str, ProbeReply], None],
         explains_timeout: Callable[[float], bool],
     ) -> None:
-        """`count_reply` gets each reply with its load balancer, so that it does not count as that for a client."""
+        """Prepare the tests.
+
+        `count_reply` gets each reply with its load balancer, so that it is not counted as a client's.
+        """
         self._failover_plugins = plugins.failover_plugins
         self._address_by_node = address_by_node
         self._count_reply = count_reply
@@ -161,7 +167,7 @@ class StandbyProber:
         return references
 
     async def _run_own_probes(self, hosts: Sequence[FailoverStatus]) -> list[StandbyResult]:
-        """The probes that the cluster file gives to single load balancers."""
+        """Send the probes that the cluster file gives to single load balancers, and compare their replies."""
         hosts = [host for host in hosts if host.node in self._own_probers]
         replies = await run_together(*(self._send(h.node, self._own_probers[h.node]) for h in hosts))
         samples = [_Sample(host, reply) for host, reply in zip(hosts, replies, strict=True)]
@@ -192,7 +198,7 @@ class StandbyProber:
             return min(await run_together(first, *retries), key=is_timeout)
 
     async def _send_once(self, node: str, prober: Prober, address: str) -> ProbeReply:
-        """Without an address, the request goes to that of the probe."""
+        """Send one request to an address, or without one to that of the probe."""
         reply = await (prober.send_to(address) if address else prober.port.look())
         self._count_reply(node, reply)
         return reply
@@ -233,7 +239,10 @@ def _rate(reply: ProbeReply) -> _Quality:
 
 
 def _choose_result(node: str, results: Sequence[StandbyResult]) -> StandbyResult:
-    """A wrong answer to any probe counts; otherwise a success, because not every probe leads to every load balancer."""
+    """Return the result that counts for a node.
+
+    A wrong answer to any probe counts; otherwise a success, because not every probe leads to every load balancer.
+    """
 
     def rank(result: StandbyResult) -> tuple[bool, ...]:
         return bool(result.fault) and not result.is_silent, result.has_passed, result.is_silent

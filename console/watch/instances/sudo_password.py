@@ -19,11 +19,11 @@ SLOW_HOST_WAIT_S = 2.0
 """How long other hosts may delay the question. A slower one gets the password when it is first used."""
 
 HostQuestion = Callable[[str], Awaitable[bool]]
-"""Asks the operator a question about a new host; True: yes."""
+"""A function that asks the operator about a new host, and returns True for yes."""
 
 
 def require_sudo_passwords(file: ClusterFile) -> SudoPasswords:
-    """Raises OperatorError if this process uses none."""
+    """Return the sudo passwords of this process. Raises OperatorError if it uses none."""
     if (passwords := get_sudo_passwords(file.path)) is None:
         fix = "set `ask_sudo_password = true` in [shell], and start it again at a terminal"
         raise OperatorError(f"This console uses no sudo password: {fix}")
@@ -31,7 +31,10 @@ def require_sudo_passwords(file: ClusterFile) -> SudoPasswords:
 
 
 async def admit_new_host(file: ClusterFile, node: NewNode, ask: HostQuestion | None) -> None:
-    """A host outside the file gets the password only if the operator agrees: a mistyped name can be any machine."""
+    """Keep the sudo password from a host outside the file, unless the operator agrees.
+
+    A mistyped name can be any machine.
+    """
     if (passwords := get_sudo_passwords(file.path)) is None:
         return
     extended = ClusterFile.decode(append_node(file.text, node.toml_text_as_spare), file.path, file.plugins)

@@ -14,7 +14,7 @@ REFUSAL_CODES = (ReasonCode.LOGIN_REFUSED, ReasonCode.TOKEN_REFUSED)
 
 
 def find_refused_questions(file: ClusterFile, snapshot: Snapshot) -> dict[str, str]:
-    """For each question whose answer is refused, the reason."""
+    """Return the reason for each question whose answer is refused."""
     members = [member for member in snapshot.replica_set.members if not member.arbiter]  # an arbiter needs no login
     results_by_table = {
         "$.replica_set": [(member.health, member.reason) for member in members],

@@ -23,11 +23,14 @@ class UrlTarget(NamedTuple):
     address: str
     port: int | None
     settings: Mapping[str, Any]
-    """For the plugin `http`."""
+    """The settings for the plugin `http`."""
 
 
 def resolve_url(file: ClusterFile, url: str, node: str, virtual_addresses: Collection[str]) -> UrlTarget:
-    """`node` is the server of rule 1. Raises Refused with the fix."""
+    """Return where the request for a URL goes. Raises Refused with the fix.
+
+    `node` is the server to which a path without a host belongs.
+    """
     if url.startswith("/") and node:
         return _resolve_server_path(file, url, node)
     probes = {str(probe["url"]): probe for probe in file.table.probes if "url" in probe}
@@ -58,7 +61,10 @@ def _resolve_server_path(file: ClusterFile, path: str, node: str) -> UrlTarget:
 
 
 def _resolve_node_url(file: ClusterFile, line: NodeLine, url: SplitResult) -> UrlTarget:
-    """Only the port of the health check is known to expect the PROXY protocol."""
+    """Return where the request for a URL that names a node goes.
+
+    Only the port of the health check is known to expect the PROXY protocol.
+    """
     table = _get_health_table(file, line.name) if "app" in line.roles else {}
     target = _make_target(line.address, url, table)
     check_port = line.check_port or table.get("port") or PORT_BY_SCHEME[table.get("scheme", "http")]
@@ -75,7 +81,7 @@ def _make_target(address: str, url: SplitResult, table: Mapping[str, Any]) -> Ur
 
 
 def _find_node(file: ClusterFile, name: str) -> NodeLine | None:
-    """Of the nodes with one address, a server comes first."""
+    """Return the node with this name or address, or None. Of the nodes with one address, a server comes first."""
     lines = sorted(file.layout.nodes, key=lambda line: (line.name != name, "app" not in line.roles))
     return next((line for line in lines if name.lower() in (line.name.lower(), line.address.lower())), None)
 

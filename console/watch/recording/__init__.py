@@ -13,12 +13,15 @@ lazy from console.watch.recording.recorder import RecordedSession, Recorder
 
 
 def load_recorder(session: RecordedSession, state_dir: Path) -> Recorder:
-    """SQLite, zstd and the incidents are loaded only now, because most commands record nothing."""
+    """Return a new recorder.
+
+    SQLite, zstd and the incidents are loaded only now, because most commands record nothing.
+    """
     return Recorder(session, state_dir)
 
 
 def read_last_snapshot(file: ClusterFile, state_dir: Path, before: datetime) -> Snapshot | None:
-    """None if nothing was recorded until then, or if it cannot be read."""
+    """Return the last snapshot that was recorded until then; None if there is none, or if it cannot be read."""
     try:
         frame = Recording(find_recording_path(file, state_dir)).read_frame(before)
     except RecordingError:
@@ -27,7 +30,7 @@ def read_last_snapshot(file: ClusterFile, state_dir: Path, before: datetime) -> 
 
 
 def read_recorded_incidents(file: ClusterFile, state_dir: Path) -> list[Incident]:
-    """Empty if nothing was recorded, or if it cannot be read."""
+    """Return all recorded incidents; none if nothing was recorded, or if it cannot be read."""
     try:
         return Recording(find_recording_path(file, state_dir)).read_incidents()
     except RecordingError:

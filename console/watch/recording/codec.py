@@ -18,10 +18,12 @@ from console.watch.recording.database import Database, RecordingError
 from console.watch.recording.masking import mask_document
 
 MAX_UNPACKED_BYTES = 256 * 2**20
-"""Of one block."""
+"""The largest unpacked size of one block."""
 MAX_VALUE_EXPANSION = 250
 MAX_STREAM_EXPANSION = 1000
-"""Unpacked bytes for each stored byte. 5,000 equal servers reach 170 as one value; an idle cluster 500 as a stream."""
+"""The most unpacked bytes for each stored byte. 5,000 equal servers reach 170 as one value; an idle cluster 500 as a
+stream.
+"""
 MAX_TEXT_LENGTH = 10_000
 COMPRESSION_OPTIONS: dict[int, int] = {
     zstd.CompressionParameter.compression_level: 9,
@@ -29,11 +31,14 @@ COMPRESSION_OPTIONS: dict[int, int] = {
 }
 MIN_HASH_BITS = 14
 MAX_HASH_BITS = 18
-"""The table of a stream has about one entry for each byte of a document. The default of this level takes 10 MB."""
+"""The largest hash table of a stream.
+
+It has about one entry for each byte of a document. The default of this level takes 10 MB.
+"""
 EXCESS_DECIMALS_PATTERN = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
-"""Digits after the third decimal are noise, and would double the size of a recording."""
+"""The digits after the third decimal. They are noise, and would double the size of a recording."""
 EXCESS_AGE_DECIMALS_PATTERN = re.compile(rb'(age_s":\d++\.\d)\d++(?=[,}])')
-"""Ages differ in every snapshot, and are shown with one decimal."""
+"""The digits of an age after the first decimal. Ages differ in every snapshot, and are shown with one decimal."""
 
 
 def encode(value: object) -> bytes:
@@ -60,12 +65,12 @@ def decode[DecodedT](document: bytes, kind: type[DecodedT]) -> DecodedT | None:
 
 
 def pack(value: object) -> bytes:
-    """One value that can be read without any other."""
+    """Return one value, compressed so that it can be read without any other."""
     return zstd.compress(encode(value))
 
 
 def unpack[DecodedT](database: Database, data: bytes, kind: type[DecodedT]) -> DecodedT | None:
-    """Raises RecordingError if it expands too much."""
+    """Return the value that `pack` has stored; None if it is invalid. Raises RecordingError if it expands too much."""
     return decode(next(decompress_stream(database, [data], MAX_VALUE_EXPANSION), b""), kind)
 
 
@@ -111,5 +116,5 @@ def _read_text(text: str) -> str:
 
 
 def _escape(secret: str) -> bytes:
-    """As it would appear in JSON; a secret from the environment may be invalid UTF-8."""
+    """Return a secret as it would appear in JSON. One from the environment may be invalid UTF-8."""
     return msgspec.json.encode(secret.encode(errors="replace").decode())[1:-1]

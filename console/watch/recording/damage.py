@@ -34,7 +34,10 @@ def describe_corrupt_data(database: Database, start_s: float, end_s: float) -> I
 
 
 def _find_lost_spans(database: Database, table: Table, segments: list[Segment]) -> list[tuple[float, float]]:
-    """Each span reaches from the last readable row to the last lost one."""
+    """Return the periods in which rows of a table are lost.
+
+    Each reaches from the last readable row to the last lost one.
+    """
     spans: list[tuple[float, float]] = []
     follows_loss = False
     for segment in segments:

@@ -20,10 +20,10 @@ SQLITE_APPLICATION_ID = int.from_bytes(b"WKRC")
 BUSY_TIMEOUT_S = 2.0
 INITIAL_UNPACK_BUDGET_BYTES = 16 * 2**20
 COMPUTED_DATA_PATTERN = re.compile(rb"(?i)\b(AS|VIRTUAL|DEFAULT)\b")
-"""In a schema: a view or column whose data is computed, and so is not limited by the size of the file."""
+"""What marks a view or column whose data is computed, and so is not limited by the size of the file."""
 ALL_ROW_IDS = range(2**62)
 SQLITE_ERRORS = (sqlite3.Error, UnicodeDecodeError)
-"""The message of an error may contain bytes of a damaged file."""
+"""The errors of a read or a write. The message of an error may contain bytes of a damaged file."""
 
 
 class RecordingError(OperatorError):
@@ -70,7 +70,7 @@ class Database:
 
     @classmethod
     def open_for_reading(cls, path: Path) -> Database:
-        """Needs neither write access nor free disk space. Raises RecordingError."""
+        """Open a recording, without needing write access or free disk space. Raises RecordingError."""
         _check_readable(path)
         # Without a write-ahead log there is no writer, and `mode=ro` would have to create files.
         has_log = Path(f"{path.resolve()}-wal").exists()
@@ -97,7 +97,7 @@ class Database:
         return int(self.connection.execute(f"PRAGMA {name}").fetchone()[0])
 
     def check_format(self) -> None:
-        """Raises RecordingError for the file of another program or of a newer version."""
+        """Raise RecordingError for the file of another program or of a newer version."""
         if self.read_pragma("application_id") != SQLITE_APPLICATION_ID:
             raise RecordingError(f"{self.path} is not a recording of Watchkeeper. Check the path")
         if (version := self.read_pragma("user_version")) > FORMAT_VERSION:
@@ -189,14 +189,20 @@ class Database:
 
 
 def _check_id(values: Any, expected: range) -> int:
-    """A damaged page may return any number, which could cause an endless loop."""
+    """Return the number of a row, if it is an expected one.
+
+    A damaged page may return any number, which could cause an endless loop.
+    """
     if not isinstance(values[0], int) or values[0] not in expected:
         raise sqlite3.DatabaseError("rows are out of order")
     return values[0]
 
 
 def _check_readable(path: Path) -> None:
-    """The file must not be opened for this: closing it would release the locks of a writer in this process."""
+    """Raise RecordingError if the file cannot be read.
+
+    It must not be opened for this, because closing it would release the locks of a writer in this process.
+    """
     if os.access(path, os.R_OK) and path.is_file():
         return
     if is_missing(path):

@@ -74,14 +74,20 @@ def _mask(_: Table, document: bytes) -> bytes:
 
 
 def _omit_quotes(table: Table, document: bytes) -> bytes:
-    """Only what this version can decode is kept, because an unknown field or an invalid document may have a quote."""
+    """Return a document without its quotes.
+
+    Only what this version can decode is kept, because an unknown field or an invalid document may have a quote.
+    """
     if table in (Table.SAMPLES, Table.SUMMARIES):  # these have only numbers and the names of nodes
         return document
     return encode(omit_quotes(decode(document, TYPE_BY_TABLE[table])))
 
 
 def _copy_period(source: Database, copy: Database, start_s: float, end_s: float, convert: Conversion) -> None:
-    """The small tables come first, so that a file that is cut off later loses only its newest snapshots."""
+    """Copy the rows of a period into the export.
+
+    The small tables come first, so that a file that is cut off later loses only its newest snapshots.
+    """
     for table in (Table.INCIDENTS, Table.EVENTS, Table.SUMMARIES):
         copy.put(table, _convert_rows(source, table, source.read(table, start_s=start_s, end_s=end_s), convert))
     follows_loss = False

@@ -58,5 +58,8 @@ def _read_cached(path: Path, end: datetime) -> tuple[DiskGrowth, ...]:
 
 
 def _estimate_slope(readings: Sequence[tuple[float, int]]) -> float:
-    """The median of all pairs, so that a temporary file such as a dump does not count."""
+    """Return the growth in bytes per second.
+
+    It is the median over all pairs of readings, so that a temporary file such as a dump does not count.
+    """
     return median((new - old) / (new_s - old_s) for (old_s, old), (new_s, new) in combinations(readings, 2))

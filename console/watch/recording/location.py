@@ -10,7 +10,10 @@ RECORDINGS_DIR = "recordings"
 
 
 def find_recording_path(file: ClusterFile, state_dir: Path) -> Path:
-    """The file is named after the cluster; a name that is no simple file name gets a hash."""
+    """Return the path of a cluster's recording.
+
+    The file is named after the cluster; a name that is no simple file name gets a hash.
+    """
     name = file.table.name
     directory = file.table.recording.directory
     stem = re.sub(r"[^A-Za-z0-9_-]", "_", name)[:64]

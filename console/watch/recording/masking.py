@@ -22,7 +22,7 @@ QUOTING_FIELD_PATTERN = re.compile(
 
 
 def mask_document(document: bytes) -> bytes:
-    """An invalid document stays invalid."""
+    """Return a recorded document with its quotes masked again. An invalid document stays invalid."""
     if b'"strings":[{' in document:
         with suppress(ValueError, RecursionError):
             for address in _find_false_hosts(msgspec.json.decode(document, type=Snapshot, strict=False)):
@@ -40,7 +40,10 @@ def _mask_string(encoded: bytes) -> bytes:
 
 
 def _find_false_hosts(snapshot: Snapshot) -> Iterator[str]:
-    """Version 0.4.0 could take the end of a password for the hosts of a connection string. None of them resolves."""
+    """Yield the addresses in connection strings that may be a part of a password.
+
+    Version 0.4.0 could take the end of a password for the hosts of a connection string. None of them resolves.
+    """
     members = {member.address for member in snapshot.replica_set.members}
     for access in (access for inspection in snapshot.inspections for access in inspection.database_access):
         known = members | {path.address for path in access.paths if path.ips}

@@ -27,7 +27,10 @@ class Gauge(NamedTuple):
 
 
 class ClusterCollector(Collector):
-    """Runs in the thread of a request, and causes no read of the cluster."""
+    """Collects the metrics of the latest snapshot.
+
+    It runs in the thread of a request, and causes no read of the cluster.
+    """
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder

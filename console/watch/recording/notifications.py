@@ -48,7 +48,7 @@ class EventReceiver(Immutable):
     sender: EventSender
     format: str
     accepts_evidence: bool = False
-    """Texts from the hosts leave the site only if it asks for that."""
+    """Whether the events include texts from the hosts. These leave the site only if it asks for that."""
 
 
 def make_receiver(file: ClusterFile, *, with_token: bool = True) -> EventReceiver | None:
@@ -109,7 +109,10 @@ class IncidentNotifier:
             self._send(waiting)
 
     def report_readiness(self, snapshot: Snapshot, _: object) -> None:
-        """A listener of the monitor. A message may quote a host, so by default only its title is sent."""
+        """Report the tests of readiness that have begun or ceased to fail; a listener of the monitor.
+
+        A message may quote a host, so by default only its title is sent.
+        """
         for phase, finding in self._readiness.list_changes(snapshot):
             event = make_readiness_event(snapshot, phase, finding)
             line = f"readiness {phase} at {format_time(snapshot.at)}: {event['data']['title']}"
@@ -168,7 +171,10 @@ class IncidentNotifier:
 
 
 def _list_new_phases(former: Incident | None, incident: Incident) -> tuple[str, ...]:
-    """An incident that was over before the recorder saw it is not reported."""
+    """Return what must be reported of an incident: `started`, `ended`, both or neither.
+
+    An incident that was over before the recorder saw it is not reported.
+    """
     if former and former.is_failure:
         if incident.is_open and not former.is_open:
             return ("started",)  # the fault has returned
@@ -187,7 +193,7 @@ def _list_evidence(incident: Incident) -> list[dict[str, Any]]:
 
 
 def _make_chat_message(text: str) -> dict[str, str]:
-    """For Slack and Mattermost. Words that a server has sent must not notify a whole channel."""
+    """Return a message for Slack or Mattermost. Words that a server has sent must not notify a whole channel."""
     text = re.sub(r"@(?=(all|channel|here)\b)", "@ ", text[:MAX_CHAT_TEXT_LENGTH], flags=re.IGNORECASE)
     return {"text": html.escape(text, quote=False)}
 

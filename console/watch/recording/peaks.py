@@ -18,7 +18,10 @@ PEAK_LOOKBACK_S = 7 * 86400.0
 
 
 def read_peaks(recording: Recording, end: datetime, period_s: float = PEAK_LOOKBACK_S) -> Load:
-    """`window_s` is the part of the period that was recorded. Raises RecordingError."""
+    """Return the highest recorded load of a period. Raises RecordingError.
+
+    Its `window_s` is the part of the period that was recorded.
+    """
     if not period_s or not recording.exists():
         return Load()
     start = end - timedelta(seconds=period_s)

@@ -22,7 +22,7 @@ from console.watch.recording.segments import Segment, list_segments, read_docume
 from console.watch.recording.summaries import choose_resolution_s, get_summary_ids, merge_maxima
 
 INITIAL_SEARCH_WINDOW_S = 600.0
-"""Searched first, because listing all segments takes longer than unpacking one."""
+"""The time before a moment that is searched first, because listing all segments takes longer than unpacking one."""
 
 
 class RecordingInfo(Immutable, kw_only=True):
@@ -31,7 +31,7 @@ class RecordingInfo(Immutable, kw_only=True):
     cluster: str
     environment: str = ""
     source_corruption_notes: tuple[str, ...] = field(name="damage", default=())
-    """In an export: what was missing in its source."""
+    """What was missing in the source of an export."""
 
 
 class Period(Immutable):
@@ -49,7 +49,10 @@ class Frame(Immutable):
 
 
 class Recording:
-    """Each method opens the file, skips what is damaged, and raises RecordingError if nothing can be read."""
+    """The reader of one recording.
+
+    Each method opens the file, skips what is damaged, and raises RecordingError if nothing can be read.
+    """
 
     def __init__(self, path: Path) -> None:
         self.path = path

@@ -40,7 +40,10 @@ ROLE_BY_LAYER = {
     **dict.fromkeys((Layer.SERVER, Layer.ANSWERS, Layer.POOL), "app"),
 }
 MIN_DURATION_S = 30.0
-"""Nothing is urgent here, and a standby that has just booted is faulty for a moment."""
+"""How long a change must last before it is reported.
+
+Nothing is urgent here, and a standby that has just booted is faulty for a moment.
+"""
 Key = tuple[str, str]
 
 
@@ -55,7 +58,10 @@ class ReadinessChanges:
         self._predicted_s = 0.0
 
     def list_changes(self, snapshot: Snapshot) -> list[tuple[str, Finding]]:
-        """Each with its phase: `failed` or `cleared`. An outage can hide such faults, so it changes nothing."""
+        """Return the findings that have changed, each with its phase: `failed` or `cleared`.
+
+        An outage can hide such faults, so it changes nothing.
+        """
         if snapshot.lease or snapshot.availability.is_failing:
             return []
         now_s = snapshot.at.timestamp()
@@ -121,7 +127,7 @@ def _list_unknown_failures(snapshot: Snapshot, tests: Iterable[ReadinessTest]) -
 
 
 def _list_tests(snapshot: Snapshot, row: ReadinessRow, role: str) -> Iterator[ReadinessTest]:
-    """Those of "if it fails now" that depend on one tier. The paths of the servers depend on the members."""
+    """Yield the tests of "if it fails now" that depend on one tier. The paths of the servers depend on the members."""
     takeovers = tuple(takeover for takeover in row.prediction.takeovers if takeover.role == role)
     yield make_takeover_test(snapshot, replace(row.prediction, takeovers=takeovers))
     for test in row.failure_tests[1:]:
@@ -152,7 +158,7 @@ def _list_weakened_roles(snapshot: Snapshot) -> set[str]:
 
 
 def _merge(findings: Iterable[Finding]) -> dict[Key, Finding]:
-    """The loss of one machine can fail in several tiers."""
+    """Join the findings with the same key. The loss of one machine can fail in several tiers."""
     merged: dict[Key, Finding] = {}
     for finding in sorted(findings, key=lambda finding: finding.message):
         if other := merged.get(finding.key):
@@ -184,7 +190,10 @@ def _can_be_tested(key: Key, snapshot: Snapshot) -> bool:
 
 
 def _is_reported(finding: Finding, snapshot: Snapshot) -> bool:
-    """A planned stop explains only that the failover of its node is stopped."""
+    """Whether a finding is reported as a fault of readiness.
+
+    A planned stop explains only that the failover of its node is stopped.
+    """
     if finding.code not in REPORTED_CODES or finding.severity is not Severity.WARNING:
         return False
     host = find_failover_status(snapshot, finding.subject)

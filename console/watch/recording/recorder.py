@@ -37,7 +37,7 @@ class RecordedSession(Protocol):
 
 
 class Recorder:
-    """None of its failures reaches the session; `problem` describes them."""
+    """Records one session. None of its failures reaches the session; `problem` describes them."""
 
     def __init__(self, session: RecordedSession, state_dir: Path) -> None:
         path = find_recording_path(session.file, state_dir)
@@ -46,19 +46,19 @@ class Recorder:
         self.peaks = PeakCache(self.recording)
         self.queue = WriteQueue(RecordingWriter(path, table.name, table.recording))
         self.is_enabled = table.recording.console
-        """If not, incidents are still found, but nothing is written."""
+        """Whether anything is written. If not, incidents are still found."""
         self.tracker = IncidentTracker()
-        """Replaced when the stored incidents have been read."""
+        """The finder of incidents. It is replaced when the stored incidents have been read."""
         self.incidents: tuple[Incident, ...] = ()
-        """Those of the tracker; other threads may read this and `snapshot`."""
+        """The incidents of the tracker; other threads may read this and `snapshot`."""
         self.snapshot: Snapshot | None = None
         self.listeners: list[Callable[[Incident | None, Incident], None]] = []
-        """Called with the former and the new state of each incident that changes."""
+        """The functions that are called with the former and the new state of each incident that changes."""
         self._session = session
         self._failure = ""
         self._read_problem = ""
         self._has_own_incidents = False
-        """The tracker continues the stored incidents, and no other process has written since."""
+        """Whether the tracker continues the stored incidents, and no other process has written since."""
         self._is_ready = False
         self._tasks = TaskOwner()
         self._preview: asyncio.Task[None] | None = None
@@ -70,7 +70,10 @@ class Recorder:
         return self._failure or self._read_problem or self.queue.problem
 
     async def start(self) -> None:
-        """Call this after the first complete read, whose results are no events; further calls do nothing."""
+        """Begin to record.
+
+        Call this after the first complete read, whose results are no events; further calls do nothing.
+        """
         if self._loading is None:
             self._loading = self._tasks.keep_running("recording", self._begin)
             await asyncio.wait([self._loading], timeout=INCIDENT_LOAD_TIMEOUT_S)
@@ -117,7 +120,10 @@ class Recorder:
         self.observe()
 
     async def _show_stored(self) -> None:
-        """The first complete read can take seconds, in which the timeline must not be empty."""
+        """Show the stored incidents before the recording begins.
+
+        The first complete read can take seconds, in which the timeline must not be empty.
+        """
         with suppress(RecordingError):
             stored = await asyncio.to_thread(self.recording.read_incidents)
             if not self._is_ready:

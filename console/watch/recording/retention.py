@@ -11,7 +11,10 @@ RESERVED_BYTES = 2 * WRITE_AHEAD_LOG_BYTES
 
 
 def apply_retention_limits(database: Database, settings: RecordingTable, now_s: float) -> None:
-    """Delete segments in the order of writing, whatever the clock showed. Raises sqlite3.Error."""
+    """Delete the oldest segments until the recording is within its limits of age and size. Raises sqlite3.Error.
+
+    The oldest are those that were written first, whatever the clock showed.
+    """
     segments = list_segments(database)
     cutoff_s = now_s - settings.max_age_s
     later_recorded_s = sum(segment.end_s - segment.start_s for segment in segments)

@@ -25,7 +25,7 @@ class Segment(NamedTuple):
     end_s: float
     frame_count: int
     is_continuation: bool
-    """There is no gap between the previous segment and this one."""
+    """Whether there is no gap between the previous segment and this one."""
 
     @property
     def frame_ids(self) -> range:
@@ -38,7 +38,10 @@ class Segment(NamedTuple):
 
 
 def list_segments(database: Database, start_s: float = -inf, end_s: float = inf) -> list[Segment]:
-    """Those that overlap a period, in the order of writing; if their table is damaged, the snapshots show the rest."""
+    """Return the segments that overlap a period, in the order of writing.
+
+    If their table is damaged, the snapshots show the rest.
+    """
     segments = {
         row.id: Segment(row.id, row.start_s, row.end_s, *SEGMENT_METADATA_STRUCT.unpack(row.data))
         for row in database.read(Table.SEGMENTS, start_s=start_s, end_s=end_s)

@@ -13,23 +13,26 @@ from console.watch.recording.codec import encode
 
 FOLDER = "waiting-events"
 MAX_FILE_BYTES = 2**20
-"""Enough for more than a thousand usual events."""
+"""The largest file, which is enough for more than a thousand usual events."""
 MAX_RETRY_S = 3600.0
-"""An event that the receiver never accepts must not block the later ones for ever."""
+"""How long an event is retried. One that the receiver never accepts must not block the later ones for ever."""
 
 
 class WaitingEvent(msgspec.Struct, kw_only=True):
-    """It has nothing of the webhook's settings, because a restart may correct them."""
+    """One event that is still to be sent.
+
+    It has nothing of the webhook's settings, because a restart may correct them.
+    """
 
     document: dict[str, Any]
     """The CloudEvent without evidence."""
     line: str
-    """The same for a chat."""
+    """The event as one line, for a chat."""
     evidence_data: dict[str, Any] = {}
     """Further keys of the document's `data`, for a receiver that accepts evidence."""
     evidence_lines: tuple[str, ...] = ()
     retry_left_s: float = MAX_RETRY_S
-    """The time in which no recorder runs does not count."""
+    """How much longer it is retried. The time in which no recorder runs does not count."""
 
 
 class _EventFile(msgspec.Struct):
@@ -38,7 +41,10 @@ class _EventFile(msgspec.Struct):
 
 
 class WaitingEvents:
-    """Those of one cluster, the oldest first. If their file cannot be written, they last for this process."""
+    """The waiting events of one cluster, the oldest first.
+
+    If their file cannot be written, they last for this process.
+    """
 
     def __init__(self, state_dir: Path, cluster: str, log: Callable[[str], None]) -> None:
         self.path = state_dir / FOLDER / f"{hashlib.sha256(cluster.encode()).hexdigest()[:16]}.json"
@@ -60,7 +66,7 @@ class WaitingEvents:
         self.save()
 
     def remove(self, event: WaitingEvent) -> None:
-        """It may have been dropped while it was sent."""
+        """Remove an event, if it is still there. It may have been dropped while it was sent."""
         self.events = [other for other in self.events if other is not event]
         self.save()
 
@@ -69,7 +75,10 @@ class WaitingEvents:
             event.retry_left_s -= duration_s
 
     def save(self) -> None:
-        """If the file would exceed its limit, the oldest events are dropped: the newest say what is true now."""
+        """Write the events to their file.
+
+        If the file would exceed its limit, the oldest events are dropped: the newest say what is true now.
+        """
         count = len(self.events)
         while len(content := encode(_EventFile(1, self.events))) > MAX_FILE_BYTES:
             del self.events[0]

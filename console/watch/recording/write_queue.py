@@ -18,7 +18,7 @@ from console.watch.recording.writer import RecordingWriter
 OUTAGE_SNAPSHOT_INTERVAL_S = 1.0
 """How often a snapshot is stored while requests or writes fail."""
 WRITE_BURST_WINDOW_S = 5.0
-"""A series of changes may use up the pauses of this much time."""
+"""The time whose pauses between snapshots a series of changes may use up."""
 MAX_WAITING_SNAPSHOTS = 20
 MAX_WAITING_EVENTS = 10_000
 MAX_WAITING_INCIDENTS = 200

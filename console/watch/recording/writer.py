@@ -29,13 +29,16 @@ from console.watch.recording.summaries import SUMMARY_RESOLUTIONS_S, add_to_summ
 MAX_SEGMENT_DURATION_S = 300.0
 MAX_SEGMENT_JSON_BYTES = 4 * 2**20
 MAX_SEGMENT_STORED_BYTES = 2**19
-"""A segment ends at any of these limits; showing a moment unpacks one segment."""
+"""The stored size at which a segment ends.
+
+Any of these three limits ends it, because showing a moment unpacks one segment.
+"""
 MAX_JSON_BYTES_PER_S = 500_000
-"""Larger clusters are recorded less often, to limit the CPU time."""
+"""The most JSON that is recorded per second. Larger clusters are recorded less often, to limit the CPU time."""
 MAX_SNAPSHOT_DELAY_S = 12.0
-"""A snapshot that comes later than this after the earliest possible time follows a gap."""
+"""How much later than the earliest possible time a snapshot may come, without following a gap."""
 CLOCK_SYNC_WAIT_AFTER_BOOT_S = 600.0
-"""After a boot, the clock may be wrong until it has been synchronised."""
+"""How long the clock may be wrong after a boot, until it has been synchronised."""
 DEFAULT_SETTINGS = RecordingTable()
 SQLITE_CORRUPTION_CODES = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 
@@ -103,7 +106,10 @@ class RecordingWriter:
         self._segment = None
 
     def close(self) -> None:
-        """Never raises: everything but the summary of the last minute is committed."""
+        """Write the summary of the last minute, and release the file.
+
+        Never raises: everything else is committed already.
+        """
         if self._database and self._minute_maxima and self._segment:
             with suppress(*SQLITE_ERRORS), self._database.connection:
                 add_to_summaries(self._database, self._minute_maxima)

@@ -38,18 +38,21 @@ from console.watch.team.summaries import (
 RUN_DOCUMENT_KEYS = tuple(f"run/{number}" for number in range(200))
 CLUSTER_FILE_DOCUMENT_KEYS = tuple(f"file/{number}" for number in range(50))
 MAX_FILE_SUMMARY_AGE_S = 14 * 86400.0
-"""A cluster file that was not used for this time is no longer compared."""
+"""The time without use after which a cluster file is no longer compared."""
 UNSUPPORTED_REASON = "the lease is turned off, or the plugin of the replica set cannot store shared runs"
 REFRESH_TIMEOUT_S = 5.0
 FULL_READ_INTERVAL_S = 300.0
 RETRY_INTERVAL_S = 2.0
 MAX_READ_AGE_S = 30.0
-"""Longer than two pauses of an idle console, with their reads."""
+"""The age from which a read is outdated. It is longer than two pauses of an idle console, with their reads."""
 INCREMENTAL_READ_OVERLAP_S = 15.0
-"""Between full reads, only new writes are read; a write is visible only after a majority has it."""
+"""How far back a read of the new writes begins before the last read.
+
+A write is visible only after a majority has it.
+"""
 
 DocumentWriter = Callable[[SharedDocument], Awaitable[bool]]
-"""Takes the place of `write_document`. After False, the document may be stored all the same."""
+"""A function that takes the place of `write_document`. After False, the document may be stored all the same."""
 
 
 class BoardEntry(Immutable):
@@ -58,7 +61,7 @@ class BoardEntry(Immutable):
     key: str
     revision: int
     written_at_s: float
-    """By the monotonic clock."""
+    """When it was written, by the monotonic clock."""
     summary: DocumentSummary | ValueError
 
 
@@ -67,18 +70,18 @@ class TeamBoard:
 
     def __init__(self, get_store: Callable[[], object], state_dir: Path | None, cluster_file: Path) -> None:
         self.journal_id: str | None = None
-        """Of this console; None if it is read-only."""
+        """The ID of this console's journal; None if the console is read-only."""
         self.console_id = _identify_path(state_dir)
         self.file_id = _identify_path(cluster_file.resolve())
         self.problem = ""
         """Why the last read has failed."""
         self.on_server_ready: Callable[[str], None] = lambda server: None
-        """Called for each server that another console has made ready since the previous read."""
+        """A function that is called for each server that another console has made ready since the previous read."""
         self.on_pool_changes: Callable[[PoolChanges], None] = lambda changes: None
-        """Called after each read or write that has brought a document."""
+        """A function that is called after each read or write that has brought a document."""
         self._get_store = get_store
         self._entries: dict[str, BoardEntry] = {}
-        """Replaced, never changed: other threads read it."""
+        """The documents by key. The dictionary is replaced and never changed, because other threads read it."""
         self._fully_read_s = float("-inf")
         self._read_s = self._fully_read_s
         self._lock = asyncio.Lock()
@@ -87,7 +90,7 @@ class TeamBoard:
 
     @property
     def has_lease_store(self) -> bool:
-        """False without a replica set, and if the lease is turned off."""
+        """Whether there is a store for the lease; False without a replica set, and if the lease is turned off."""
         return self._get_store() is not None
 
     @property
@@ -96,7 +99,7 @@ class TeamBoard:
 
     @property
     def store(self) -> SharedDocumentStore:
-        """Raises Refused if there is none."""
+        """The store of the shared documents. Raises Refused if there is none."""
         if not isinstance(store := self._get_store(), SharedDocumentStore):
             raise Refused(UNSUPPORTED_REASON)
         return store
@@ -172,7 +175,10 @@ class TeamBoard:
                 )
 
     def list_other_cluster_files(self) -> list[ClusterFileSummary]:
-        """A summary of this console's own file differs only because the file was edited since, and is left out."""
+        """Return the summaries of the cluster files that other consoles have used lately.
+
+        A summary of this console's own file differs only because the file was edited since, and is left out.
+        """
         recent = (
             entry.summary
             for entry in self._entries.values()
@@ -192,7 +198,10 @@ class TeamBoard:
         return next((e for e in entries if not isinstance(e.summary, ValueError) and e.summary.id == id), None)
 
     async def read(self, *, fully: bool = False) -> None:
-        """Raises Refused, Unclear, or any error of the plugin."""
+        """Read the shared documents: all of them, or only the new ones.
+
+        Raises Refused, Unclear, or any error of the plugin.
+        """
         async with self._lock:
             started_s = time.monotonic()
             fully = fully or bool(self.problem) or started_s - self._fully_read_s > FULL_READ_INTERVAL_S
@@ -289,7 +298,7 @@ class TeamBoard:
 
 
 def _identify_path(path: Path | None) -> str:
-    """The same text for the same path on the same machine."""
+    """Return an ID that is equal for the same path on the same machine."""
     return compute_digest(os.fsencode(f"{os.uname().nodename} {path}"))[:16]
 
 

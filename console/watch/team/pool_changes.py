@@ -13,7 +13,10 @@ OUTCOMES_WITHOUT_EFFECT = (Outcome.REFUSED, Outcome.FAILED, Outcome.ROLLED_BACK)
 
 
 def find_pool_changes(runs: Iterable[SharedRun]) -> PoolChanges:
-    """The newest addition or removal of each server decides, once it is done. `ready` accepts a removed one again."""
+    """Return the servers that these runs have added, removed or given a weight.
+
+    The newest addition or removal of each server decides, once it is done. `ready` accepts a removed one again.
+    """
     effect_by_server: dict[str, str] = {}
     reweighted = set()
     changes = (change for run in runs for change in run.all_changes)

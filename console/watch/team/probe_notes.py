@@ -25,7 +25,7 @@ IDLE_INTERVAL_S = 30.0
 Its probes can only become more frequent. In both cases, old knowledge therefore subtracts too few successes.
 """
 FIRST_NOTE_DELAY_S = 5.0
-"""A short command has ended by then, and so opens no further connection."""
+"""The wait before the first note. A short command has ended by then, and so opens no further connection."""
 
 
 class ProbeNote(Immutable, kw_only=True):
@@ -34,11 +34,14 @@ class ProbeNote(Immutable, kw_only=True):
     version: int
     console_id: str
     intervals_s: dict[str, Annotated[float, msgspec.Meta(ge=1)]]
-    """Of the probes that succeed, by `identify_probe`."""
+    """The intervals of the probes that succeed, by `identify_probe`."""
 
 
 class ProbeNotes:
-    """The two loops of one console; each call of the replica set may fail, and is then only repeated."""
+    """The two loops in which one console shows its note, and reads those of the others.
+
+    Each call of the replica set may fail, and is then only repeated.
+    """
 
     def __init__(
         self,
@@ -57,7 +60,10 @@ class ProbeNotes:
         self._first_read_requested = asyncio.Event()
 
     def request_first_read(self) -> None:
-        """For a pause between two readings of the counters, in which nothing waits for the replica set."""
+        """Let the first read begin now.
+
+        Call it in a pause between two readings of the counters, in which nothing waits for the replica set.
+        """
         self._first_read_requested.set()
 
     async def read_once(self, port: ShowsNotes, probes: Sequence[str]) -> None:
@@ -88,7 +94,10 @@ class ProbeNotes:
 
     @property
     def _are_probes_counted(self) -> bool:
-        """In access logs, probes are known by their user agent."""
+        """Whether the counters of a load balancer include the probes.
+
+        In access logs, probes are known by their user agent.
+        """
         return any(view.is_managed and not view.facts.is_counted_in_logs for view in self._store.balancers.values())
 
     async def _read(self, port: ShowsNotes, probes: Sequence[str]) -> None:
@@ -102,7 +111,10 @@ class ProbeNotes:
 
 
 def identify_probe(cluster: str, probe: str) -> str:
-    """Several clusters can share a replica set. The name of a probe may be a URL, which no note is to show."""
+    """Return a digest that stands for a probe of a cluster.
+
+    Several clusters can share a replica set. The name of a probe may be a URL, which no note is to show.
+    """
     return compute_digest(f"{cluster}\n{probe}".encode())[:12]
 
 
