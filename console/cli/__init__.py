@@ -11,7 +11,7 @@ from console.cli.common.exit_codes import run_for_exit_code
 
 COMPLETION_VARIABLE = "_WATCHKEEPER_COMPLETE"
 GC_THRESHOLD = 500_000
-"""New objects before the garbage collector runs, until the start has ended.
+"""How many new objects make the garbage collector run, until the start has ended.
 
 The imports alone create 250,000 objects and almost no garbage. One collection of them takes a tenth of a start.
 """

@@ -27,7 +27,7 @@ lazy from console.cli.root import root
 CACHE_VERSION = 1
 NODE_PARAMETERS = ("target", "targets", "node", "nodes", "member", "to", "host")
 SAFE_NAME = re.compile(r"[\w.:@+-]+")
-"""The shell inserts a name as it is, so it must not contain anything that needs quotes."""
+"""A name that may be completed. The shell inserts it as it is, so it must not contain anything that needs quotes."""
 
 
 class ParameterOutline(Immutable):
@@ -39,7 +39,7 @@ class ParameterOutline(Immutable):
     is_flag: bool
     is_repeated: bool
     value_kind: str
-    """`nodes`, `runbooks`, `clusters`, `files` or `choices`."""
+    """What is completed for it: `nodes`, `runbooks`, `clusters`, `files` or `choices`."""
     choices: tuple[str, ...]
 
 
@@ -176,7 +176,7 @@ class _NamesInClusterFile(Immutable):
 
 
 def _read_node_names(path: Path) -> list[str]:
-    """Reads only the names: the complete file would load plugins."""
+    """Return the names of the nodes and load balancers. Only they are read: the complete file would load plugins."""
     if not path.is_file():  # a pipe would block the shell
         return []
     names = msgspec.convert(parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES))), _NamesInClusterFile)

@@ -58,4 +58,4 @@ EXAMPLES_BY_COMMAND = {
         "Drain two servers in turn": 'runbook run drain app1 app2 --reason "new switch"',
     },
 }
-"""By the words of a command: what each example does, and its arguments."""
+"""The examples of each command, by its words: what each example does, and its arguments."""

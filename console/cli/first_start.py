@@ -14,7 +14,7 @@ No cluster is set up yet. There are two ways to begin:
 
 
 def ask_for_first_command() -> list[str]:
-    """The command with its arguments; empty: none. Raises click.Abort."""
+    """Ask how to begin, and return the command with its arguments, or nothing to quit. Raises click.Abort."""
     echo(WELCOME_TEXT, err=True)
     prompt = "Host of a load balancer, or `demo` (Enter: quit)"
     answer: str = click.prompt(prompt, default="", show_default=False, err=True)

@@ -38,7 +38,7 @@ class LazyGroup(CommandGroup):
         return COMMANDS[name].summary
 
     def format_options(self, context: click.Context, formatter: click.HelpFormatter) -> None:
-        """The commands come first."""
+        """Write the commands into the help before the options."""
         self.format_commands(context, formatter)
         click.Command.format_options(self, context, formatter)
 
@@ -49,7 +49,7 @@ class LazyGroup(CommandGroup):
         return command
 
     def invoke(self, context: click.Context) -> Any:
-        """Raises UsageError with the right order if one of its own options follows the command."""
+        """Run the command. Raises UsageError with the right order if a top-level option follows the command."""
         try:
             return super().invoke(context)
         except click.NoSuchOption as error:
@@ -60,7 +60,10 @@ class LazyGroup(CommandGroup):
             raise UsageError(f"{error.option_name} belongs before the command: `watchkeeper {words}`") from None
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
-        """The command. Raises UsageError with the nearest one; actions are commands of `run`."""
+        """Return the command that the first argument names.
+
+        Raises UsageError with the nearest one, or points to `run`.
+        """
         name = args[0] if args else ""
         if not name or name.startswith("-") or name in COMMANDS:
             return super().resolve_command(context, args)

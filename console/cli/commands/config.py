@@ -66,7 +66,7 @@ def info(as_json: bool) -> None:
 
 
 def _format_value(value: object) -> str:
-    """Lists and tables in words; of an action, only its name."""
+    """Return a value as text for people: lists and tables in words, and of an action only its name."""
     if isinstance(value, dict):
         return ", ".join(f"{key} {item}" for key, item in value.items()) or "none"
     if isinstance(value, list):

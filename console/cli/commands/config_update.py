@@ -57,7 +57,7 @@ def add_balancer(host: str, domain: str, yes: bool) -> None:
 
 
 async def _edit(file: ClusterFile, draft: Callable[[Session], Awaitable[FileUpdate]], is_confirmed: bool) -> int:
-    """Return the exit code."""
+    """Draft an edit of the cluster file, make it if it is confirmed, and return the exit code."""
     async with open_session(file, read_only=get_settings().read_only) as session:
         try:
             if not await confirm_and_save(session, await draft(session), is_confirmed=is_confirmed):

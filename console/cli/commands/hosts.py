@@ -124,7 +124,10 @@ async def _inspect(file: ClusterFile) -> tuple[HostReport, ...]:
 
 
 async def _trust(file: ClusterFile, nodes: Sequence[str], fingerprints: Sequence[str]) -> None:
-    """Raises UsageError, Refused, ShellError or JournalError; keys that were trusted before the error stay trusted."""
+    """Show the keys of these nodes and their jump hosts, and trust those that are confirmed.
+
+    Raises UsageError, Refused, ShellError or JournalError; keys that were trusted before the error stay trusted.
+    """
     ask_for_secrets(file)
     with closing(Journal.open(get_settings().state_dir, file.table.name)) as journal:
         async with PluginInstances.from_file(file) as plugins:
@@ -168,7 +171,10 @@ async def _trust_host(shells: TrustsHosts, host: str, name: str, fingerprints: S
 
 
 async def _confirm_key(name: str, key: HostKey, fingerprints: Sequence[str]) -> None:
-    """Raises Refused if the key is not confirmed, UsageError if there is no terminal to ask on."""
+    """Require that a given fingerprint or the operator confirms this key.
+
+    Raises Refused if it is not confirmed, and UsageError if there is no terminal to ask on.
+    """
     if key.fingerprint in fingerprints:
         return
     if fingerprints:

@@ -240,7 +240,7 @@ def _survey_and_write(survey: Survey, *, force: bool, asks: bool) -> Path:
 
 
 def _continue_with(path: Path, answers: Answers, *, test: bool | None) -> None:
-    """After a search, the console opens. Without one, the next step is to test the connections."""
+    """Go on after the file is written: open the console after a search, or else lead to the connection test."""
     if test is None and answers.asks and not answers.may_search:
         test = click.confirm("Test all connections now", default=True, err=True)
     if test:

@@ -21,7 +21,7 @@ class Fault(NamedTuple):
     result: str
     """What is true afterwards; `{}` is the node."""
     balancer_result: str = ""
-    """The same for a load balancer, if it differs."""
+    """The result for a load balancer, if it differs from `result`."""
 
 
 FAULTS = {

@@ -125,7 +125,7 @@ def logs(
 
 
 def _refuse_options(names: tuple[str, ...], reason: str) -> None:
-    """Raises UsageError if one of them was typed."""
+    """Raise UsageError with this reason if one of these options was typed."""
     context = click.get_current_context()
     for option in context.command.params:
         if option.name in names and context.get_parameter_source(option.name) is ParameterSource.COMMANDLINE:

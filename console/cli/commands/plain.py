@@ -47,7 +47,7 @@ INTERRUPT_CHOICES = {
     "stop": "finish the current step and start no other",
     "leave": "return to the prompt; the change continues, and `follow` shows it again",
 }
-"""The choices at Ctrl-C while a change is running."""
+"""The choices after Ctrl-C while a change is running."""
 
 
 def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *, keep_going: bool = False) -> int:
@@ -182,7 +182,7 @@ class PlainShell:
                 self._prompt = ""
 
     def _run_line(self, line: str) -> int:
-        """Run one line and return its exit code; below 0: quit. Raises what commands raise."""
+        """Run one line and return its exit code, or a negative number to quit. Raises what the command raises."""
         handler, args = parse_line(self.context, line)
         if handler is not None:
             with click.Context(self._root, obj=self._settings).scope():
@@ -205,7 +205,7 @@ class PlainShell:
         return self._context.session.open_runs if self._context else []
 
     def _on_interrupt(self) -> None:
-        """Ctrl-C while a change is running: ask what to do; a second Ctrl-C keeps waiting."""
+        """Ask what to do after Ctrl-C while a change is running. A second Ctrl-C keeps waiting."""
         if not self._settings.interactive:
             self._background.stop_callbacks[-1]("SIGINT")
             return

@@ -52,7 +52,7 @@ class PromptContext(msgspec.Struct):
     session: Session
     state_dir: Path
     interactive: bool
-    """The prompt is interactive: it asks for missing values."""
+    """Whether a person types at the prompt, who can be asked for missing values."""
     show_events: bool = False
     events: deque[TimelineEntry] = msgspec.field(default_factory=lambda: deque(maxlen=MAX_EVENTS))
 
@@ -67,7 +67,7 @@ class PlainCommand(Immutable):
     usage: str
     description: str
     handler: CommandHandler | None = None
-    """Runs the command; returns an exit code, the arguments of another command to run, or None."""
+    """The function that runs it, and returns an exit code, the arguments of another command to run, or None."""
     cli_equivalent: str = ""
     """The equivalent arguments of the command line."""
 
@@ -171,7 +171,7 @@ def _renew_passwords(context: PromptContext, args: list[str]) -> None:
 
 
 def ask_for_secrets_again(session: Session, refusal_by_question: Mapping[str, str]) -> None:
-    """Each question is repeated until its answer is accepted or skipped. Raises click.Abort."""
+    """Ask for each secret until the answer is accepted or skipped. Raises click.Abort."""
     for question, refusal in refusal_by_question.items():
         if refusal:
             print_lines([refusal])
@@ -184,6 +184,7 @@ def ask_for_secrets_again(session: Session, refusal_by_question: Mapping[str, st
 
 
 def _reverse(context: PromptContext, args: list[str]) -> list[str] | None:
+    """Compare the cluster with before the last change, and return the command that rolls it back, if that is wanted."""
     result = context.session.assess_last_change()
     if result is None:
         raise UsageError("No completed change in this console")

@@ -68,7 +68,10 @@ def readiness(as_json: bool) -> None:
 
 
 async def _test_cluster(file: ClusterFile) -> tuple[Snapshot, Sequence[Incident]]:
-    """The tests need the members and hosts, but not the rates, which are sampled meanwhile."""
+    """Run all tests, and return the snapshot and the recorded incidents.
+
+    The tests need the members and hosts, but not the rates, which are sampled meanwhile.
+    """
     async with open_monitor(file, once=True) as monitor:
         await wait_until(
             monitor.poller.refresh, READ_TIMEOUT_S, holds=lambda snapshot: not any(detect_nodes_not_read_yet(snapshot))

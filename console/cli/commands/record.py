@@ -25,10 +25,16 @@ lazy from console.watch.recording.metrics import serve_metrics
 METRICS_HOST = "127.0.0.1"
 METRICS_PORT = 9478
 GC_THRESHOLD = 10_000
-"""Lower than for short commands, so that the memory of closed connections is freed soon."""
+"""The threshold of the garbage collector.
+
+It is lower than for short commands, so that the memory of closed connections is freed soon.
+"""
 PROBLEM_CHECK_INTERVAL_S = 5.0
 HOST_POLL_INTERVAL_FACTOR = 2
-"""Commands on hosts are run less often than in a console; a failure still causes a read of the service at once."""
+"""How many times longer the recorder waits between reads of hosts than a console.
+
+A failure still causes a read of the service at once.
+"""
 
 
 @click.command()

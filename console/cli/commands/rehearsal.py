@@ -26,7 +26,7 @@ TRAFFIC_REPORT_KEYS = ("requests", "failed", "acknowledged", "lost", "write_gap_
 TRAFFIC_ERROR_KEY = "not known"
 """The key for the reason why there are no results."""
 FAULT_EFFECT_TIMEOUT_S = 60.0
-"""Timeout until the lab shows the failure that the runbook is for."""
+"""How long the lab may take to show the failure that the runbook is for."""
 
 
 async def run_rehearsal(runbook: Runbook, given: Mapping[str, ParameterValue], as_json: bool) -> int:
@@ -72,7 +72,7 @@ def _read_traffic(state_dir: Path) -> dict[str, object]:
 async def _run(
     runbook: Runbook, given: Mapping[str, ParameterValue], file: ClusterFile, state_dir: Path, as_json: bool
 ) -> tuple[str, int]:
-    """Return the id of the run, and the exit code."""
+    """Break the lab as the runbook asks, run the runbook, and return the id of the run and the exit code."""
     operator = TerminalOperator("a rehearsal", GivenAnswers(accepts_all=not sys.stdin.isatty()))
     async with Session.open(file, state_dir) as session:
         for node in runbook.table.rehearsal.breaks:

@@ -68,7 +68,10 @@ def replace(old: str, new: str, domain: str, reason: str, is_dry: bool, details:
 async def _do_step(
     session: Session, guide: ReplacementGuide, progress: ReplacementProgress, reason: str, *, details: bool
 ) -> None:
-    """Raises Exit if the operator declines, or a change fails."""
+    """Do the next step: an edit of the file, an action, or a wait for the operator's work on a host.
+
+    Raises Exit if the operator declines, or a change fails.
+    """
     step = progress.next_step
     if progress.file_update:
         if not await confirm_and_save(session, progress.file_update):

@@ -55,7 +55,10 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
 
 
 def _select_incident(incidents: Sequence[Incident], at: datetime | None, incident_id: str | None) -> Incident:
-    """Of several at that time, the one that began nearest to it. Raises UsageError with the newest ones."""
+    """Return the incident with this id or at this time; of several at that time, the one that began nearest to it.
+
+    Raises UsageError with a list of the newest ones.
+    """
     matches = [incident for incident in incidents if incident_id in (None, incident.id)]
     if at:
         matches = [

@@ -127,7 +127,7 @@ def _map_hosts(file: ClusterFile, plugins: PluginInstances, permissions: Sequenc
 
 
 def _find_host(file: ClusterFile, host_by_name: Mapping[str, str], typed: str) -> str:
-    """Raises UsageError or AmbiguousNameError."""
+    """Return the host for the typed name of a node or a host. Raises UsageError or AmbiguousNameError."""
     name = typed if typed in host_by_name else complete_node_name(file.layout, typed)
     if name not in host_by_name:
         names = [known for known in host_by_name if known]
@@ -145,7 +145,7 @@ def _apply_group(permissions: Sequence[Permission], unix_group: str) -> list[Per
 
 
 def _describe_rules(permissions: Sequence[Permission]) -> list[str]:
-    """The notes of rules are repeated outside the scripts, because some rules allow more than a reader expects."""
+    """Return the notes of the rules in the scripts, to be printed too: some rules allow more than a reader expects."""
     hosts_by_note: dict[str, set[str]] = {}
     for item in permissions:
         if item.text and item.note and item.step and item.step.reads_text:

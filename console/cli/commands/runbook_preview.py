@@ -47,7 +47,7 @@ def print_dry_run_json(stages: Sequence[DryRunStage]) -> None:
 async def print_dry_run(
     session: Session, book: Runbook, values: Mapping[str, ParameterValue], stages: Sequence[DryRunStage]
 ) -> None:
-    """The machines, the result of each stage, the commands, the files, and the worst moment."""
+    """Print the machines, the result of each stage, the commands, the files, and the worst moment."""
     is_for_people = sys.stdout.isatty()
     for machine in present_machines(book, values, session.snapshot):
         print_labelled_values([machine._replace(label=f"machine     {machine.label}")])
@@ -84,7 +84,7 @@ def _present_stage(book: Runbook, stage: DryRunStage, *, is_for_people: bool) ->
 async def confirm_dry_run(
     session: Session, book: Runbook, values: Mapping[str, ParameterValue], progress: RunbookProgress | None = None
 ) -> Sequence[DryRunStage]:
-    """Print it, and ask once. Raises Exit if it is not confirmed, or RunbookError."""
+    """Print the dry run, ask once, and return its stages. Raises Exit if it is not confirmed, or RunbookError."""
     stages = await session.read_and_dry_run(book, values, progress)
     if not any(stage.status == "ok" and stage.plan for stage in stages):
         return ()
@@ -104,7 +104,10 @@ async def confirm_dry_run(
 async def check_no_person_is_needed(
     session: Session, book: Runbook, values: Mapping[str, ParameterValue], progress: RunbookProgress | None = None
 ) -> None:
-    """Raises UsageError if a stage that asks only in some runs would ask in this one, so that no node is left out."""
+    """Raise UsageError if a stage that asks only in some runs would ask in this one.
+
+    This is checked before the start, so that no node is left out.
+    """
     if not book.choose_stage_kinds(values).may_ask:
         return
     stages = await session.read_and_dry_run(book, values, progress)

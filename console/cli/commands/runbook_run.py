@@ -51,15 +51,15 @@ class GivenAnswers(Immutable, kw_only=True):
     """What the options of a command answer before the run asks."""
 
     confirms_plans: bool = False
-    """`--confirm`: all plans, apart from those that `find_unconfirmed_risk` reports."""
+    """Whether `--confirm` was given. It confirms all plans, apart from those that `find_unconfirmed_risk` reports."""
     accepted_stages: tuple[str, ...] = ()
-    """`--accept`: the names of stages whose plans are confirmed, whatever their risk."""
+    """The names of the stages whose plans `--accept` confirms, whatever their risk."""
     skips_cooldown: bool = False
-    """`--again`."""
+    """Whether `--again` was given, which allows a change shortly after another change of the replica set."""
     accepts_state: bool = False
-    """`--as-it-is`."""
+    """Whether `--as-it-is` was given, which resumes even if the cluster is in a worse state than before."""
     accepts_all: bool = False
-    """For a rehearsal: every plan is confirmed, every question gets a yes, and manual tasks count as done."""
+    """Whether, as in a rehearsal, every plan is confirmed, every question gets a yes, and manual tasks are done."""
 
     def find_unconfirmed_risk(self, question: StageQuestion) -> str:
         """Why these options do not confirm the plan of a stage, and which one would; empty if they do.
@@ -172,7 +172,7 @@ async def _ask_text(prompt: str) -> str:
 
 
 def check_questions_answerable(runbook: Runbook, file: ClusterFile, confirm: str | None) -> None:
-    """Raises UsageError if the runbook will ask something that cannot be answered, or `confirm` is wrong."""
+    """Raise UsageError if the runbook will ask something that cannot be answered, or `confirm` is wrong."""
     if not sys.stdin.isatty():
         if any(stage.is_interactive for stage in runbook.table.stages):
             raise UsageError(f"{runbook.name} asks questions: run it in a terminal")
@@ -226,7 +226,7 @@ def _print_new_output(lines: Sequence[str], printed: Sequence[str]) -> Sequence[
 
 
 def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:
-    """At a terminal in sentences; otherwise with the keys of the stages and the kinds of the events, for scripts."""
+    """Print one event of a runbook: as JSON, as a sentence at a terminal, or else with keys and kinds for scripts."""
     is_for_person = sys.stdout.isatty()
     if as_json:
         echo_json(_event_to_json(event, run))

@@ -108,7 +108,7 @@ def _load_tls(cert: Path | None, key: Path | None) -> ssl.SSLContext | None:
 
 
 def _read_password(path: Path) -> str:
-    """Raises UsageError if the file is empty or others can read it."""
+    """Return the password in a file. Raises UsageError if the file is empty or others can read it."""
     try:
         return resolve_secret({"file": str(path)}).reveal()
     except ValueError as error:

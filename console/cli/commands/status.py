@@ -186,9 +186,10 @@ async def _follow_errors(monitor: Monitor, nodes: Iterable[str]) -> Snapshot:
 
 
 def _list_faulty_services(snapshot: Snapshot) -> list[str]:
-    """Services are read only on request. Those of the nodes with a warning may be stopped, or need a restart.
+    """Return the nodes whose services must be read to explain the findings.
 
-    A spare member is read too if it may have to replace a lost one.
+    Services are read only on request. Those of the nodes with a warning may be stopped, or need a restart. A spare
+    member is read too if it may have to replace a lost one.
     """
     names = {finding.subject for finding in snapshot.findings if finding.severity is not Severity.INFO}
     names.update(server.name for server in snapshot.app_servers if server.health is Health.DOWN)
@@ -200,13 +201,20 @@ def _list_faulty_services(snapshot: Snapshot) -> list[str]:
 
 @asynccontextmanager
 async def _open_advisor(monitor: Monitor) -> AsyncIterator[Advisor]:
-    """That of the plain prompt, or a new one. The planner is slow to import, and a healthy cluster needs none."""
+    """Yield the repair advisor of the plain prompt, or a new one.
+
+    It is made only here, because the planner is slow to import, and a healthy cluster needs none.
+    """
     async with TaskOwner() as tasks:
         yield monitor.advisor or RepairAdvisor(monitor, get_settings().state_dir, tasks)
 
 
 def _add_unfinished_changes(monitor: Monitor) -> None:
-    """Without the runs that the replica set stores, only the journal knows them. It is slow to import."""
+    """Tell the monitor the unfinished changes in the journal.
+
+    Without the runs that the replica set stores, only the journal knows them. It is not read otherwise, because it is
+    slow to import.
+    """
     with suppress(JournalError):  # the state of the cluster must be shown without a journal
         runs = list_unfinished_runs(read_unfinished_records(get_settings().state_dir))
         own = (run for run in runs if run.cluster == monitor.cluster and not run.running)
@@ -214,7 +222,10 @@ def _add_unfinished_changes(monitor: Monitor) -> None:
 
 
 def _start_write_probe(monitor: Monitor) -> None:
-    """`status` and `check` open no journal, but write unless --read-only; the plain prompt has decided already."""
+    """Start the write probe, unless the command is read-only.
+
+    `status` and `check` open no journal, but may write. For its own session, the plain prompt has decided already.
+    """
     if not get_settings().read_only and monitor is not get_settings().session:
         monitor.start_write_probe()
 
@@ -234,7 +245,10 @@ async def _watch_status(file: ClusterFile, as_json: bool) -> None:
 
 
 async def _print_events(file: ClusterFile, as_json: bool, seconds: float | None) -> None:
-    """The first read of the hosts takes seconds, so a node that fails meanwhile is reported too."""
+    """Print the events as they happen, for this time or until the command is ended.
+
+    The first read of the hosts takes seconds, so a node that fails meanwhile is reported too.
+    """
 
     def print_all(events: Iterable[TimelineEntry]) -> None:
         for event in events:

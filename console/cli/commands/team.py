@@ -126,7 +126,7 @@ async def _open_team() -> AsyncIterator[Session]:
 
 
 async def _read_team_records(run: str, ignored_journal_ids: Collection[str] = ()) -> list[Record]:
-    """Empty if the run is not shared. Raises UsageError or OperatorError."""
+    """Return the shared records of a run; none if it is not shared. Raises UsageError or OperatorError."""
     async with _open_team() as session:
         work = session.team.find_run(run)
         if work and work.journal_id not in ignored_journal_ids:

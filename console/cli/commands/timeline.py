@@ -134,7 +134,7 @@ def _keep_recent(history: History, period_s: float) -> History:
 
 
 def format_history(entries: Sequence[HistoryEntry]) -> Iterable[str]:
-    """For pipes and `--plain`: one line for each entry, as on the screen, and the details of each incident."""
+    """Yield the lines for pipes and `--plain`: one for each entry, as on the screen, and the details of incidents."""
     for entry in entries:
         yield f"  └ {entry.summary}" if entry.parent else entry.summary
         if entry.incident and entry.is_incident:

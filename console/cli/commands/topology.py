@@ -102,7 +102,7 @@ def _describe_destinations(snapshot: Snapshot, balancer: Balancer) -> dict[str, 
 
 
 def _describe_pools(server: AppServer) -> dict[str, str]:
-    """By load balancer and backend: administrative state and result of the health check."""
+    """Return the administrative state and the result of the health check, by load balancer and backend."""
     return {
         f"{pool.balancer}/{pool.backend}": f"{pool.admin}/{pool.check if pool.known else 'unknown'}"
         for pool in server.entries

@@ -22,7 +22,7 @@ class BackgroundLoop:
         self.stop_callbacks: list[Callable[[str], None]] = []
         """Functions that stop the current work after its current step, the innermost last."""
         self.on_interrupt: Callable[[], None] = self.cancel
-        """Called at Ctrl-C while the main thread waits for work that can be stopped."""
+        """The function to call at Ctrl-C while the main thread waits for work that can be stopped."""
         self._signals = signals
         self._loop = asyncio.new_event_loop()
         schedule_frequent_collection(self._loop)

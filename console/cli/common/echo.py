@@ -57,7 +57,7 @@ def flush_before_exit() -> None:
 
 @contextmanager
 def ignore_output_errors() -> Iterator[None]:
-    """A closed terminal or pipe must not end a change."""
+    """Ignore the errors of printing in this block: a closed terminal or pipe must not end a change."""
     with suppress(OSError, SystemExit):  # rich exits at a closed pipe
         try:
             yield

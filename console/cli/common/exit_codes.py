@@ -16,7 +16,7 @@ from console.cli.common.echo import echo, redirect_to_devnull
 
 EXIT_INTERRUPTED = 130
 MAX_LINE_LENGTH = 4000
-"""A longer line of an error repeats an oversized input."""
+"""The longest line of an error that is printed whole. A longer one repeats an oversized input."""
 
 
 def run_for_exit_code(command: Callable[[], int | None]) -> int:

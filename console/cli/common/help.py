@@ -5,7 +5,7 @@ import click
 from console.cli.examples import EXAMPLES_BY_COMMAND
 
 MAX_SUMMARY_LENGTH = 1000
-"""Longer than any summary, so that click does not shorten one."""
+"""A limit above the length of any summary, so that click does not shorten one."""
 
 
 class Command(click.Command):
@@ -52,5 +52,5 @@ class NumberRange(click.IntRange):
 
 
 def name_command(context: click.Context) -> str:
-    """`run drain`; empty for the top-level command."""
+    """Return the words of the current command, such as `run drain`; empty for the top-level command."""
     return f"{name_command(context.parent)} {context.info_name}".strip() if context.parent else ""

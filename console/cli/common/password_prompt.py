@@ -24,7 +24,7 @@ from console.watch.instances.plugin_instances import PluginFactory
 from console.watch.instances.sudo_password import list_hosts_with_password
 
 MAX_ATTEMPTS = 2
-"""Many sites lock an account after three failures."""
+"""How often a sudo password is tried on a host. Many sites lock an account after three failures."""
 
 
 def ask_for_secrets(file: ClusterFile) -> None:
@@ -36,21 +36,24 @@ def ask_for_secrets(file: ClusterFile) -> None:
 
 
 def ask_for_fleet_secrets(paths: Iterable[Path]) -> None:
-    """As `ask_for_secrets`, for each of these cluster files."""
+    """Ask for the secrets that are not stored, for each of these cluster files."""
     for path in paths:
         with suppress(ClusterFileError):  # its row in the fleet reports it
             ask_for_secrets(ClusterFile.read(path, get_settings().plugins))
 
 
 def prepare_passwords(file: ClusterFile) -> None:
-    """As `ask_for_passwords`, outside of an event loop."""
+    """Ask for the secrets and the sudo password like `ask_for_passwords`, but outside of an event loop."""
     ask_for_secrets(file)
     if _should_ask_for_sudo(file):
         run_in_new_loop(ask_for_passwords(file))
 
 
 async def ask_for_passwords(file: ClusterFile) -> None:
-    """As `ask_for_secrets`, then for the sudo password if the file says so. Raises click.Abort or ClusterFileError."""
+    """Ask for the secrets that are not stored, then for the sudo password if the file says so.
+
+    Raises click.Abort or ClusterFileError.
+    """
     ask_for_secrets(file)
     if not _should_ask_for_sudo(file):
         return
@@ -78,7 +81,7 @@ async def unlock_sudo(shells: Shells, hosts: Iterable[str], passwords: SudoPassw
 
 
 async def confirm_new_host(question: str) -> bool:
-    """Raises click.Abort."""
+    """Ask a question about a new host, and return whether the answer is yes. Raises click.Abort."""
     confirm = partial(click.confirm, question, default=False, err=True)
     if background := get_settings().background_loop:
         return await background.ask(confirm)
@@ -87,7 +90,7 @@ async def confirm_new_host(question: str) -> bool:
 
 
 def read_password(subject: str) -> Secret | None:
-    """Raises click.Abort."""
+    """Ask for a password without showing it; return None if it is skipped. Raises click.Abort."""
     question = f"{subject} (not stored; Enter skips it)"
     answer = click.prompt(question, default="", show_default=False, hide_input=True, err=True)
     return Secret(answer) if answer else None
@@ -123,7 +126,7 @@ async def _unlock_host(shells: UsesSudoPassword, host: str, passwords: SudoPassw
 
 @contextmanager
 def _allow_interrupt() -> Iterator[None]:
-    """The handler of asyncio is put aside, because with it the first Ctrl-C would not end a question."""
+    """Let Ctrl-C raise KeyboardInterrupt in this block. With asyncio's handler, the first one would end no question."""
     handler = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         yield

@@ -94,7 +94,7 @@ class Settings:
     session: "Session | None" = None  # noqa: UP037
     """The session of that prompt; its commands use it instead of opening another one."""
     interactive: bool = False
-    """That prompt is interactive: it asks for missing values."""
+    """Whether a person types at the plain prompt, who can be asked for missing values."""
     selected_path: Path | None = None
     """The cluster file, once it has been found."""
 
@@ -135,7 +135,7 @@ class Settings:
 
     @property
     def has_cluster(self) -> bool:
-        """Whether one was selected, a cluster file exists, or the lab runs."""
+        """Whether a cluster was selected, a cluster file exists, or the lab runs."""
         return bool(self._selection or self.find_clusters()) or os.access(
             self.main_state_dir / LAB_CLUSTER_FILE, os.F_OK
         )

@@ -14,18 +14,21 @@ from typing import Any
 lazy import ctypes
 
 WAKE_SIGNAL = signal.SIGURG
-"""Ends a system call of the main thread; ignored by default."""
+"""The signal that ends a system call of the main thread. By default it is ignored."""
 WAKE_INTERVAL_S = 0.01
 END_OF_INPUT_KEYS = b"\x15\x04"
-"""Ctrl-U discards what was typed, and Ctrl-D then ends the input."""
+"""Ctrl-U, which discards what was typed, and Ctrl-D, which then ends the input."""
 
 
 class SignalExit(BaseException):
-    """A signal ends the console; the number is its exit code."""
+    """Raised when a signal ends the console; its argument is the exit code."""
 
 
 class _Interrupt(KeyboardInterrupt):
-    """If KeyboardInterrupt itself is raised in `exec`, Python later exits by SIGINT, although it was caught."""
+    """Raised at Ctrl-C.
+
+    If KeyboardInterrupt itself is raised in `exec`, Python later exits by SIGINT, although it was caught.
+    """
 
 
 class SignalHandler:
@@ -36,7 +39,7 @@ class SignalHandler:
 
     def __init__(self, terminal: int | None = None) -> None:
         self.exiting = False
-        """The console is closing: SIGTERM and SIGHUP have no further effect."""
+        """Whether the console is closing. SIGTERM and SIGHUP then have no further effect."""
         self._exit: SignalExit | None = None
         self._pending: list[int] = []
         self._interrupt: Callable[[], None] | None = None
@@ -123,7 +126,10 @@ class SignalHandler:
                 raise self._exit
 
     def _wake(self, read_fd: int, main: int) -> None:
-        """Python handles signals between two instructions: one that arrives right before a wait does not end it."""
+        """Wake the main thread after each signal, until it has handled it. This runs in a thread of its own.
+
+        Python handles signals between two instructions: one that arrives right before a wait does not end it.
+        """
         while number := os.read(read_fd, 1):
             if number[0] == WAKE_SIGNAL:
                 continue

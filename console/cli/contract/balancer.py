@@ -19,7 +19,7 @@ COMMAND_INJECTION_NAMES = ("{0}; disable frontend app", "{0}\nset server app/app
 TEST_WEIGHT = 7
 """The weight of an added server."""
 SESSION_END_TIMEOUT_S = 2.0
-"""Shorter than the usual timeouts, which end a session too."""
+"""How long the end of the sessions may take. It is shorter than the usual timeouts, which end a session too."""
 
 
 BALANCER_SUITE: Suite[BalancerFixture] = Suite("balancer")

@@ -21,7 +21,7 @@ from console.ports.protocols import (
 )
 
 BackendServerKey = tuple[str, str]
-"""(backend, server)."""
+"""The names of a backend and of one of its servers."""
 
 
 class _FullBalancer(BalancerPort, SetsAdmin, EndsSessions, AddsServers, SetsWeight, Persists):
@@ -43,7 +43,7 @@ class BalancerFixture(PluginFixture, kw_only=True):
     """Another backend with the same server, if any, which must not change."""
     sticky_backends: frozenset[str] = frozenset()
     are_added_servers_sticky: bool = True
-    """Sticky sessions work for a server that is added at run time."""
+    """Whether sticky sessions work for a server that is added at run time."""
     counts_sessions: bool = True
     min_weight: int = 0
     open_session: Callable[[BalancerFixture], AbstractAsyncContextManager[object]] = nullcontext

@@ -14,7 +14,7 @@ from console.ports.protocols import Refused, TellsRaw
 
 POLL_INTERVAL_S = 0.05
 DEFAULT_TIMEOUT_S = 20.0
-"""Seconds for slow operations, such as a reload or a health check."""
+"""How long a slow operation may take, such as a reload or a health check."""
 
 type BehaviourTest[FixtureT] = Callable[[FixtureT], Awaitable[None]]
 type Precondition[FixtureT] = Callable[[FixtureT], Awaitable[bool]]
@@ -126,7 +126,7 @@ def _describe_failure(error: Exception) -> str:
 
 
 def expect(condition: object, message: str) -> None:
-    """Raises ContractViolation with this message if the condition is false."""
+    """Raise ContractViolation with this message if the condition is false."""
     if not condition:
         raise ContractViolation(message)
 
@@ -136,7 +136,7 @@ def expect_equal(actual: object, expected: object) -> None:
 
 
 async def expect_error(request: Awaitable[object], kind: type[Exception], message: str) -> str:
-    """The text of the expected error. Raises ContractViolation with `message` if the request succeeds."""
+    """Await a request that must fail, and return the text of its error. Raises ContractViolation if it succeeds."""
     try:
         await request
     except kind as error:
@@ -145,7 +145,7 @@ async def expect_error(request: Awaitable[object], kind: type[Exception], messag
 
 
 async def expect_refusal(request: Awaitable[object], message: str) -> str:
-    """The reason for the expected refusal."""
+    """Await a request that must be refused, and return the reason."""
     reason = await expect_error(request, Refused, f"{message}: expected a refusal, but it succeeded")
     expect(reason.strip(), f"{message}: refused without a reason")
     return reason

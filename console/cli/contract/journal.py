@@ -41,7 +41,7 @@ class JournalFixture(PluginFixture, kw_only=True):
     tested_plugin: JournalCopy
     read_back: Callable[[str], Awaitable[Sequence[tuple[str, str]]]] | None = None
     detects_forks: bool = True
-    """It detects a different record with the same number; a write-only log does not."""
+    """Whether the copy detects a different record with the same number; a write-only log does not."""
     journal_id: str = field(default_factory=lambda: f"trial-{uuid.uuid4().hex[:12]}")
 
     async def expect_stored(self, records: Sequence[CopiedRecord]) -> None:

@@ -143,7 +143,7 @@ class FailoverFixture(PluginFixture, kw_only=True):
     tested_plugin: FailoverPort
 
     async def restore(self) -> None:
-        """Start it again."""
+        """Start the program again."""
         await self.tested_plugin.turn("start")
 
 

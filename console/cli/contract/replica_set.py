@@ -46,7 +46,10 @@ class ReplicaSetFixture(PluginFixture, kw_only=True):
         return cast(_FullReplicaSet, self.tested_plugin)
 
     async def find_primary(self) -> MemberView:
-        """A slow first read can lack the configuration, and a change based on that would remove all members."""
+        """Return the view of the only Primary, once it has the configuration.
+
+        A slow first read can lack the configuration, and a change based on that would remove all members.
+        """
         message = "expected the configuration of the Primary"
         views = await poll_until(
             self.tested_plugin.look, lambda read: all(v.config for v in read if v.itself.writable), message
@@ -138,7 +141,7 @@ async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetFixture) -> None
 
 @REPLICA_SET_SUITE.register_behaviour(needs=(protocols.StepsDown,), changes=True)
 async def a_step_down_elects_another_member_and_all_follow_it(subject: ReplicaSetFixture) -> None:
-    """The replica set chooses the winner: the sync sources only prepare for the likely one."""
+    """Accept any other member as the new Primary: the sync sources only prepare for the likely one."""
     before = await subject.find_primary()
     likely, *others = [member.address for member in before.config if member.address != before.address]
     follow = [(likely, before.address), *((other, likely) for other in others)]

@@ -33,7 +33,7 @@ class LogOptions(NamedTuple):
 
 
 class ClusterLogPrinter:
-    """Results go to stdout, and what is missing in them to stderr."""
+    """Prints the logs of all nodes to stdout, and what is missing in them to stderr."""
 
     def __init__(self, monitor: Monitor, snapshot: Snapshot, options: LogOptions) -> None:
         sample = choose_nodes(snapshot)
@@ -86,7 +86,7 @@ class ClusterLogPrinter:
         self._print_notes(buffer.dropped_counts)
 
     def _choose_onset(self, now: datetime) -> datetime:
-        """Only plain mode can have seen a fault begin."""
+        """Return the time from which errors count as new. Only plain mode can have seen a fault begin."""
         if self._options.new_s is not None:
             return now - timedelta(seconds=self._options.new_s)
         return cluster_logs.choose_onset(cluster_logs.find_fault_onset(self._snapshot), self._options.period_s, now)

@@ -22,7 +22,7 @@ RESULT_STYLES = {
 }
 MIN_SUBJECT_WIDTH = 14
 MAX_SUBJECT_WIDTH = 32
-"""A longer subject moves only its own row, so that the others keep room for their messages."""
+"""The widest column of subjects. A longer one moves only its own row, so that the others keep room for messages."""
 TEST_WIDTH = 13
 
 
@@ -46,7 +46,7 @@ async def print_connection_test(path: Path, *, as_json: bool) -> int:
 
 
 def _measure_subjects(path: Path) -> int:
-    """The width comes from the cluster file, because each row is printed as soon as its test ends."""
+    """Return the width of the subjects. It comes from the cluster file, as each row is printed when its test ends."""
     try:
         file = ClusterFile.read(path, get_settings().plugins)
     except ClusterFileError:  # the first row reports it

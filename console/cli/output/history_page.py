@@ -35,7 +35,7 @@ TITLE_INDENT = len("00:00  ●  ")
 def lay_out_history(
     subject: str, entries: Sequence[HistoryEntry], width: int, *, with_events: bool = False
 ) -> list[Line]:
-    """How many there are and what is still open; then a row for each entry, with the details of each incident."""
+    """Lay out a summary of the entries, then a row for each, with the details of each incident."""
     titles = [Span(title, StatusLevel.QUIET) for title in ("UTC", "", "who did what", "result", "run")]
     heading, *rows = lay_out_rows([titles, *map(_make_cells, entries)], width)
     lines = [*lay_out_status(_summarize(subject, entries), width), BLANK_LINE, *heading]
@@ -54,7 +54,7 @@ def lay_out_changes(subject: str, changes: Iterable[RunState], width: int) -> li
 
 
 def lay_out_records(records: Sequence[Record], width: int) -> list[Line]:
-    """The newest change; then the records in order of time, below the title of their run."""
+    """Lay out the newest change, then the records in order of time, below the title of their run."""
     entries = {
         change.run_id: HistoryEntry(key=change.run_id, at=change.at, change=change)
         for change in list_past_changes(records)
@@ -90,7 +90,10 @@ def _summarize(subject: str, entries: Sequence[HistoryEntry]) -> Status:
 
 
 def _make_cells(entry: HistoryEntry) -> list[Span]:
-    """An entry that belongs to an incident has its time in its title, which keeps the first column in order."""
+    """Return the cells of an entry.
+
+    One that belongs to an incident has its time in its title, which keeps the first column in order.
+    """
     level = _classify(entry)
     result = Span(_describe_result(entry), level)
     run = Span(entry.change.run_id if entry.change else "", StatusLevel.QUIET)

@@ -17,18 +17,18 @@ from console.presentation.manual.topics import Topic
 MIN_WIDTH = 20
 MAX_WIDTH = 100
 THEME = Theme({"markdown.code": "cyan", "markdown.h2": "bold underline", "markdown.h3": "bold"})
-"""Without backgrounds, so that it suits light and dark terminals."""
+"""The styles of the manual. They have no backgrounds, so that they suit light and dark terminals."""
 
 
 class CopyableCode(CodeBlock):
-    """Neither wrapped nor indented, so that a command still works when it is pasted."""
+    """A block of code that is neither wrapped nor indented, so that a command still works when it is pasted."""
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         yield Segment(f"{self.text.plain.rstrip()}\n", console.get_style("markdown.code"))
 
 
 class LeftHeading(Heading):
-    """Rich would centre the title of a page."""
+    """A heading at the left margin. Rich would centre the title of a page."""
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         yield self.text
@@ -48,7 +48,7 @@ class ManualMarkdown(Markdown):
 
 
 def print_topic(topic: Topic) -> None:
-    """Each link is followed by the command that shows its target."""
+    """Print a topic. Each link is followed by the command that shows its target."""
     text = replace_in_prose(LINK, lambda link: f"{link['label']} (`help {link['target']}`)", topic.text)
     text = re.sub(CODE_BLOCK, lambda block: dedent(block[0]), text, flags=re.MULTILINE)  # a list would cut its lines
     stdout = tables.stdout
@@ -64,7 +64,7 @@ def print_topic(topic: Topic) -> None:
 
 
 def print_matches(matches: Mapping[Topic, str]) -> None:
-    """For each topic its title, the command that shows it, and an excerpt."""
+    """Print the title of each topic, the command that shows it, and an excerpt."""
     for topic, excerpt in matches.items():
         tables.print_line(Text(topic.title, "bold"))
         tables.print_line(Text(f"  watchkeeper help {topic.name}", "cyan"))

@@ -21,7 +21,7 @@ from console.tui.terminal.glyphs import ASCII_CHARSET, CharacterSet
 GAP = "  "
 MAX_CELL_LENGTH = 4000
 MIN_TEXT_WIDTH = 20
-"""A column is not wrapped to less than this; a table that needs more is wider than the terminal."""
+"""The least width to which a column is wrapped. A table that needs more is wider than the terminal."""
 PHRASE_PATTERN = re.compile(r"(?:`[^`]*`|\d (?=(?:%|ms|s|min|h|d|[KMGT]iB)(?!\w))|\S)+")
 """What stays on one line if it can: a word, a number with its unit, or a command between backticks."""
 LEADING_SYMBOL_PATTERN = re.compile(r"[^\w\s] ")
@@ -61,7 +61,7 @@ def measure_line(line: Line) -> int:
 
 
 def make_status_span(status: Status) -> Span:
-    """`● up`; empty without a label."""
+    """Return a status with its symbol, such as `● up`; it is empty if the status has no label."""
     return Span(f"{get_symbol(status)} {status.label}" if status.label else "", status.severity)
 
 
@@ -74,7 +74,7 @@ def lay_out_text(text: Span, width: int, indent: int = 0) -> list[Line]:
 
 
 def lay_out_phrases(phrases: Sequence[Span], width: int) -> list[Line]:
-    """Side by side if they fit, or else one below the other."""
+    """Lay out phrases side by side if they fit, or else one below the other."""
     spans = [span for phrase in phrases for span in (Span(f"{GAP} "), phrase._replace(text=clean(phrase.text)))]
     if measure_line(line := tuple(spans[1:])) <= width:
         return [line]
@@ -130,7 +130,10 @@ def lay_out_rows(
 
 
 def _choose_widths(columns: Sequence[Sequence[str]], room: int) -> list[int]:
-    """The last column may have a word that is too long: that moves no other column."""
+    """Return the width of each column, narrowing the widest until all fit.
+
+    Only the last column may be narrower than its longest word, because that moves no other column.
+    """
     widths = [max(map(cell_len, column)) for column in columns]
     minimums = [max(MIN_TEXT_WIDTH, *map(_measure_longest_word, column)) for column in columns[:-1]]
     minimums.append(MIN_TEXT_WIDTH)
@@ -145,12 +148,12 @@ def _measure_longest_word(text: str) -> int:
 
 
 def _has_wide_characters(word: str) -> bool:
-    """Such languages have no spaces, and may be wrapped between any two characters."""
+    """Whether a word has double-width characters. Such languages have no spaces, and may be wrapped anywhere."""
     return cell_len(word) > len(word)
 
 
 def _wrap(text: str, width: int) -> list[str]:
-    """A word that is longer than the width stays whole, so that a path or an address can be copied."""
+    """Wrap a text. A word that is longer than the width stays whole, so that a path or an address can be copied."""
     if cell_len(text) <= width:
         return [text]
     indent = "  " if LEADING_SYMBOL_PATTERN.match(text) else ""

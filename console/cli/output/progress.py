@@ -40,7 +40,7 @@ class ProgressDisplay:
             self.show()
 
     def hide(self) -> None:
-        """Remove it, and show the cursor again."""
+        """Remove the display, and show the cursor again."""
         with ignore_output_errors():
             if self._live:
                 self._live.stop()

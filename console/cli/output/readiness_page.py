@@ -61,7 +61,7 @@ def _lay_out_losses(report: Readiness, width: int) -> list[Line]:
 
 
 def _lay_out_failed_tests(report: Readiness, width: int) -> Iterator[Line]:
-    """One block for each kind of test; machines with the same findings share it."""
+    """Yield a block for each failed test. Machines with the same findings share one."""
     names_by_failure: dict[tuple[str, tuple[Row, ...]], list[str]] = {}
     for row in report.rows:
         for failure in _list_failures(row):

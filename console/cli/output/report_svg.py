@@ -25,7 +25,7 @@ from console.ports.plugins import find_bundled_dir
 
 SCREEN_COLUMNS = 120
 THEME_NAME = "watchkeeper-light"
-"""Light, because reports are also printed."""
+"""The theme of the drawings. It is light, because reports are also printed."""
 SVG_TEMPLATE = """\
 <svg class="rich-terminal" viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/svg">
 <style>

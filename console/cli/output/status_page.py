@@ -51,7 +51,7 @@ from console.presentation.tiers import (
 
 NUMBER_COLUMNS = ("req/s", "err", "ms", "check", "sess", "wgt", "lag", "memory", "oplog")
 OPTIONAL_COLUMNS = ("sess", "oplog", "domain", "version", "memory", "backends", "check", "ms", "req/s", "err")
-"""In the order in which a narrow terminal leaves them out."""
+"""The columns that a narrow terminal leaves out, in this order."""
 UNLIMITED_WIDTH = 1_000_000
 
 
@@ -89,7 +89,7 @@ def lay_out_verdict(snapshot: Snapshot, width: int) -> list[Line]:
 
 
 def _lay_out_tiers(snapshot: Snapshot, width: int) -> Iterator[Line]:
-    """Names and states are below the title of their tier; the other columns of all tiers begin at one margin."""
+    """Yield the tiers. Names and states are below the title; the other columns of all tiers begin at one margin."""
     tiers = (
         ("BALANCERS", count_balancers(snapshot.managed_balancers), present_balancers(snapshot)),
         ("SERVERS", count_serving(snapshot), present_servers(snapshot)),
@@ -128,7 +128,7 @@ def _lay_out_columns(table: TierTable, columns: Sequence[ShortForm]) -> list[Lin
 
 
 def _split_columns(table: TierTable) -> tuple[list[ShortForm], list[ShortForm]]:
-    """Those up to the state of a node, and the others. A bar is left out, and a version is added."""
+    """Return the columns up to the state of a node, and the others. The bar is left out, and the version is added."""
     columns = []
     for short, long in table.columns:
         if short and short.title != "traffic":

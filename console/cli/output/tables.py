@@ -40,7 +40,7 @@ CELL_STYLES = {**LEVEL_STYLES, StatusLevel.OK: "up", StatusLevel.PROMINENT: "bol
 
 stdout = Console(highlight=False)
 is_plain_output = False
-"""Print each table row as one line of text: for screen readers, serial consoles and scripts."""
+"""Whether each table row is printed as one line of text, for screen readers, serial consoles and scripts."""
 
 
 def enable_plain_output() -> None:
@@ -59,7 +59,7 @@ def describe_tolerance(snapshot: Snapshot) -> str:
 
 
 def describe_cluster(snapshot: Snapshot) -> str:
-    """Its name and environment, and when it was read."""
+    """Return the name and environment of the cluster, and when it was read."""
     environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
     return f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"
 
@@ -108,7 +108,7 @@ def _make_cell(value: str | Phrase) -> Text:
 
 
 def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
-    """One line each, in the given order, with the next step and the evidence below each cause."""
+    """Print one line for each finding, in the given order, with the next step and the evidence below each cause."""
     if not findings:
         stdout.print("no findings")
     for finding in findings:
@@ -124,7 +124,7 @@ def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
 
 
 def format_row(row: Row) -> str:
-    """`label: status: value`."""
+    """Return a row as one text: `label: status: value`."""
     return ": ".join(filter(None, (row.label, row.status.label, row.value)))
 
 

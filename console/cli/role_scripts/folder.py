@@ -29,7 +29,7 @@ class ScriptFolder:
         self._unix_group = unix_group
 
     def write(self, permissions: Sequence[Permission], *, with_team_file: bool) -> list[str]:
-        """Return the lines that say what to do next. Raises UsageError."""
+        """Write the scripts, and return the lines that say what to do next. Raises UsageError."""
         hosts = dict.fromkeys(item.host for item in permissions if item.step and item.user)
         scripts = list(dict.fromkeys(item.script for item in permissions if item.script))
         users = {table: user for script in scripts for table, user in script.new_users}
@@ -77,7 +77,7 @@ class ScriptFolder:
         return f"  sudo install -D -m 644 -t {shlex.quote(str(get_system_config_dir() / 'clusters'))} {' '.join(paths)}"
 
     def _write_file(self, name: str, text: str) -> str:
-        """Return the path, quoted for a shell."""
+        """Write one file, and return its path, quoted for a shell. Raises UsageError if every user could change it."""
         path = self._path / name
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text)

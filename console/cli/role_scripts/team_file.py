@@ -20,7 +20,10 @@ CERTIFICATE_MARK = "-----BEGIN CERTIFICATE-----"
 
 
 def make_team_files(file: ClusterFile, users: Mapping[str, str], *, is_for_group: bool) -> dict[str, str]:
-    """The texts by name. `users` is as in `ScriptFile.new_users`. Raises UsageError if one would have a secret."""
+    """Return the team's cluster file and its certificates, by file name.
+
+    `users` is as in `ScriptFile.new_users`. Raises UsageError if the cluster file would have a secret.
+    """
     settings: dict[str, Any] = dict.fromkeys(PERSONAL_SETTINGS) if is_for_group else {}
     for table, user in users.items():
         if user:
@@ -47,7 +50,7 @@ def make_team_files(file: ClusterFile, users: Mapping[str, str], *, is_for_group
 
 
 def _remove_ssh_users(text: str, file: ClusterFile) -> str:
-    """Each member of a group logs in with their own account: `ann@lb1` becomes `lb1`."""
+    """Turn `ann@lb1` into `lb1`, because each member of a group logs in with their own account."""
     for route in file.shell_hosts_by_node.values():
         login = strip_jump_hosts(route)
         text = text.replace(login, login.rpartition("@")[2])
@@ -64,7 +67,7 @@ def _list_spellings(path: Path) -> Iterator[str]:
 
 
 def _read_public_certificate(path: Path) -> str:
-    """Empty for any other file: everybody can read the copy."""
+    """Return the text of a file with a certificate and no private key, or else nothing: everybody can read the copy."""
     with suppress(OSError, ValueError):
         text = read_limited(path, MAX_FILE_BYTES).decode()
         if CERTIFICATE_MARK in text and "PRIVATE KEY" not in text:

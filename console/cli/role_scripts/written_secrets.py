@@ -11,7 +11,10 @@ from console.cluster.evidence.credential_masking import mask_credentials
 from console.cluster.evidence.name_masking import mask_named_values
 
 WORD_PATTERN = re.compile(r"[A-Za-z][a-z]{0,14}\d{0,2}|\d{1,4}")
-"""`events`, `v2`. Any other part of a webhook's path may be its token: chat services have no other login."""
+"""A harmless part of a webhook's path, such as `events` or `v2`.
+
+Any other part may be its token: chat services have no other login.
+"""
 COMMENTED_URL_PATTERN = re.compile(r"""#\s*url\s*=\s*["']([^"']*)""")
 WEBHOOK_FIX = 'write {token} in place of the secret part, and add token = { file = "…" }'
 FIX_BY_KEY = {
@@ -23,7 +26,7 @@ OTHER_FIX = "keep it in a file that only its users can read, and name that file,
 
 
 def list_written_secrets(text: str) -> list[str]:
-    """The place of each one with its fix, and without its value."""
+    """Return the place of each written secret with its fix, and without its value."""
     problems = list(_check_table(parse_toml(text), ""))
     if not problems and any(map(_has_commented_secret, text.splitlines())):
         return ["a comment: delete the secret from it"]
@@ -50,7 +53,7 @@ def _check_table(table: dict[str, object], path: str) -> Iterator[str]:
 
 
 def _has_secret(text: str) -> bool:
-    """A short secret of this console may also be a name in the cluster."""
+    """Whether a text has a secret. Short secrets of this console do not count: they may be names in the cluster."""
     secrets = [secret for secret in list_secret_values() if len(secret) >= MIN_SECRET_LENGTH]
     text = text.replace("{token}", " ")
     return hide_secrets(text, secrets) != text

@@ -31,7 +31,10 @@ ServersByBackend = Mapping[str, Sequence[WrittenServer]]
 
 
 def leave_out_other_backends(template: InitTemplate) -> InitTemplate:
-    """The same object if there is none to leave out. Raises UsageError for a wrong choice of the operator."""
+    """Return the template without the backends that are not the application's; the same object if there are none.
+
+    Raises UsageError if the operator has chosen a wrong one.
+    """
     if template.chosen_backends:
         return template if template.inventories else _keep_chosen(template)
     reasons = _find_other_backends(template)
@@ -44,7 +47,10 @@ def leave_out_other_backends(template: InitTemplate) -> InitTemplate:
 
 
 def keep_backends(template: InitTemplate, names: Collection[str], reason: str) -> InitTemplate:
-    """The same object if a load balancer has none of them: an empty list would mean all of its backends."""
+    """Return the template with only these backends.
+
+    It is unchanged if a load balancer has none of them: an empty list would mean all of its backends.
+    """
     if any(set(names).isdisjoint(_list_backends(balancer)) for *_, balancer in template.balancers):
         return template
     reasons = {name: reason for name in template.servers_by_backend if name not in names}
@@ -68,13 +74,16 @@ def is_choice_unclear(template: InitTemplate) -> bool:
 
 
 def _list_main_backends(template: InitTemplate) -> list[str]:
-    """Those that get requests for `/`."""
+    """Return the backends that get requests for `/`."""
     balancers = [balancer for *_, balancer in template.balancers]
     return [name for name in template.servers_by_backend if any(b.frontends_by_backend.get(name) for b in balancers)]
 
 
 def ask_for_backends(template: InitTemplate, *, asks: bool) -> InitTemplate:
-    """Raises UsageError without an answer, or click.Abort."""
+    """List the backends, ask which are the application's, and keep those.
+
+    Raises UsageError without an answer, or click.Abort.
+    """
 
     def choose(answer: str) -> InitTemplate:
         return _keep_chosen(replace(template, chosen_backends=split_names(answer)))
@@ -124,7 +133,10 @@ def _list_backends(balancer: WrittenBalancer) -> Sequence[str]:
 
 
 def _find_other_backends(template: InitTemplate) -> dict[str, str]:
-    """The reason for each. A web backend on a host of the application stays, so that a drain empties that host."""
+    """Return the backends that are not the application's, each with the reason.
+
+    A web backend on a host of the application is not among them, so that a drain empties that host.
+    """
     backends = template.servers_by_backend
     reasons = {
         name: f"its servers have the port of {SERVICE_BY_PORT[servers[0].port or 0]}"

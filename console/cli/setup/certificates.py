@@ -31,7 +31,7 @@ def extract_certificates(texts: Iterable[str]) -> str:
 
 
 def read_ca_file(path: Path) -> str:
-    """Raises UsageError."""
+    """Return the certificates in the file of `--ca-file`. Raises UsageError."""
     try:
         certificates = extract_certificates([path.read_text("latin-1")])
     except OSError as error:
@@ -47,23 +47,26 @@ class CertificateResult(Immutable):
     settings: Mapping[str, str]
     """`host` and `ca_file`, where they are needed."""
     fingerprint: str = ""
-    """To pin, if no authority confirms the certificate."""
+    """The fingerprint to pin, if no authority confirms the certificate."""
     problem: str = ""
-    """Why none does."""
+    """Why no authority confirms it."""
 
 
 class CertificateTester:
-    """Makes TLS handshakes, and sends no request."""
+    """Tests how the certificates of servers can be verified. It makes TLS handshakes, and sends no request."""
 
     def __init__(self, authorities: str, ca_file: str, tunnel: Tunnel | None) -> None:
         self._tunnel = tunnel
         self._contexts = {"": make_client_context()}
-        """By `ca_file`."""
+        """The TLS context for each value of `ca_file`."""
         if authorities:
             self._contexts[ca_file] = make_client_context(ca_text=authorities)
 
     async def test(self, address: str, port: int, host: str, proxy: ProxyProtocol = "") -> CertificateResult | None:
-        """None if the port has no TLS, or does not answer. `host` is the name that the configuration has for it."""
+        """Return how to verify the certificate at an address, or None if the port has no TLS or does not answer.
+
+        `host` is the name that the configuration has for the server.
+        """
         try:
             async with asyncio.timeout(TIMEOUT_S):
                 certificate = await fetch_certificate(address, port, host or address, self._tunnel, proxy)
@@ -96,7 +99,7 @@ class CertificateTester:
 
 
 def _list_names(certificate: bytes) -> list[str]:
-    """Its host names, without those with a wildcard."""
+    """Return the host names of a certificate, without those with a wildcard."""
     try:
         extension = x509.load_der_x509_certificate(certificate).extensions.get_extension_for_class(
             x509.SubjectAlternativeName

@@ -81,9 +81,10 @@ async def can_connect(host: str, port: int, context: Context) -> bool:
 
 
 async def add_probes(template: InitTemplate, public_name: str = "", *, tries_balancers: bool = False) -> InitTemplate:
-    """Only a probe that works, through a managed backend, is activated: any other would cause or hide an alarm.
+    """Return the template with a tested probe for each address at which clients reach a managed backend.
 
-    With `tries_balancers`, the load balancers' own addresses are tried if there is no virtual one.
+    Only a probe that works is activated: any other would cause or hide an alarm. With `tries_balancers`, the load
+    balancers' own addresses are tried if there is no virtual one.
     """
     tables: dict[str, Mapping[str, str]] = {}
     for name, _, balancer in template.balancers:
@@ -111,7 +112,10 @@ async def add_probes(template: InitTemplate, public_name: str = "", *, tries_bal
 async def _test_probe(
     table: Mapping[str, str], template: InitTemplate, context: Context
 ) -> tuple[Mapping[str, str], ProbeReply]:
-    """The table with the settings for its certificate, and its answer. A pin would fail at each renewal."""
+    """Return the table of a probe with the settings for its certificate, and its answer.
+
+    The certificate is never pinned, because that would fail at each renewal.
+    """
     url = urlsplit(table["url"])
     if url.scheme == "https" and url.hostname and url.port:
         tester = CertificateTester(template.authorities, template.ca_file, context.tunnel)

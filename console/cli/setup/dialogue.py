@@ -23,32 +23,35 @@ NO_BALANCER_ANSWER = "none"
 
 @dataclass(kw_only=True)
 class Answers:
-    """From options and questions. They are kept, so that a correction repeats no other question."""
+    """What the operator has said in options and answers. It is kept, so that a correction repeats no other question."""
 
     asks: bool
-    """Questions are possible."""
+    """Whether questions can be asked."""
     hosts: list[str] = field(default_factory=list)
     is_balancer_unmanaged: bool = False
-    """The load balancer cannot be entered, so the start is `servers`."""
+    """Whether the console cannot log in to the load balancer, so that the search starts at `servers`."""
     servers: Sequence[str] = ()
     check_url: str = ""
     """What that load balancer requests from each server."""
     files: Sequence[BalancerConfigSource] = ()
     starts_at_files: bool = False
-    """The start is files or a URI. They then decide the names of the nodes, which `--domain` must know in advance."""
+    """Whether the search starts at files or a URI.
+
+    These then decide the names of the nodes, which `--domain` must know in advance.
+    """
     reads_hosts: bool = True
-    """False: only the files and the URI are read."""
+    """Whether the hosts are read. If not, only the files and the URI are."""
     uses_relay: bool = False
     are_hosts_complete: bool = False
     backends: Sequence[str] = ()
     application_by_address: dict[str, list[str]] = field(default_factory=dict)
     """The units or containers that the operator has named for each server."""
     members: str = ""
-    """A URI, or addresses."""
+    """The URI of the replica set, or the addresses of members."""
     client_certificate: str = ""
     logins: Mapping[str, Login] = field(default_factory=dict)
     domains: Sequence[str] = ()
-    """As for `--domain`."""
+    """The failure domains, in the form of `--domain`."""
 
     @property
     def may_search(self) -> bool:

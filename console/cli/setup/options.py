@@ -13,13 +13,16 @@ from console.config.init_template import InitTemplate, Login
 
 
 def make_file_reference(path: Path) -> dict[str, str]:
-    """Below the home directory it begins with `~`, so that each operator of a shared cluster file has their own."""
+    """Return the reference to a secret in a file.
+
+    Below the home directory, the path begins with `~`, so that each operator of a shared cluster file has their own.
+    """
     path = expand_home(path).absolute()
     return {"file": f"~/{path.relative_to(Path.home())}" if path.is_relative_to(Path.home()) else str(path)}
 
 
 def parse_login(use: str, text: str) -> Login:
-    """`NAME=FILE`. Raises UsageError, without repeating what may be a password."""
+    """Parse `NAME=FILE`. Raises UsageError, without repeating what may be a password."""
     name, _, file = text.partition("=")
     try:
         if name and file and expand_home(file).is_file():
@@ -30,7 +33,7 @@ def parse_login(use: str, text: str) -> Login:
 
 
 def parse_failure_domains(template: InitTemplate, options: Sequence[str]) -> dict[str, str]:
-    """`NODE[,NODE…]=DOMAIN`, with the name or the address of each node. Raises UsageError."""
+    """Parse options `NODE[,NODE…]=DOMAIN`, with the name or the address of each node. Raises UsageError."""
     names = [node.name for node in template.nodes]
     domains: dict[str, str] = {}
     for option in options:

@@ -33,7 +33,7 @@ def get_ca_path(cluster_file: Path) -> Path:
 
 
 def write_cluster_file(path: Path, template: InitTemplate, *, force: bool, asks: bool) -> None:
-    """Raises UsageError or ClusterFileError."""
+    """Write the cluster file with its secrets and certificates. Raises UsageError or ClusterFileError."""
     text = render_template(template)
     if len(text.encode()) > MAX_FILE_BYTES:
         limit = f"{MAX_FILE_BYTES // 1024} KiB, the limit of a cluster file"
@@ -65,7 +65,7 @@ def _has_other_text(path: Path, text: str) -> bool:
 
 
 def _write(path: Path, text: str) -> None:
-    """Only its owner can read the file, unless it is in the directory of the site. Raises UsageError."""
+    """Write a file that only its owner can read, unless it is in the directory of the site. Raises UsageError."""
     is_for_site = path.resolve().is_relative_to(get_system_config_dir().resolve())
     previous_umask = os.umask(SITE_UMASK if is_for_site else PRIVATE_UMASK)
     try:

@@ -20,7 +20,10 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 
 
 def has_keyring() -> bool:
-    """By the convention of that library, one with a priority below 1 does not work, or stores plain text."""
+    """Whether there is a usable keyring.
+
+    By that library's convention, one with a priority below 1 does not work, or stores plain text.
+    """
     try:
         return bool(keyring.get_keyring().priority >= 1)
     except ImportError, AttributeError, ValueError, RuntimeError:  # the configured one is not installed or running
@@ -28,7 +31,10 @@ def has_keyring() -> bool:
 
 
 def store_in_keyring(password: Secret, prefix: str) -> SecretReference:
-    """An entry with another password is kept: another cluster file may refer to it. Raises OperatorError."""
+    """Store a password in the keyring, and return its reference. Raises OperatorError.
+
+    An entry with another password is kept: another cluster file may refer to it.
+    """
     names = (f"{prefix}-{number}" for number in itertools.count(1))
     try:
         name = next(name for name in names if keyring.get_password(APP_NAME, name) in (None, password.reveal()))
@@ -40,7 +46,7 @@ def store_in_keyring(password: Secret, prefix: str) -> SecretReference:
 
 
 def store_secrets(template: InitTemplate, folder: Path, cluster: str) -> dict[str, SecretReference]:
-    """The reference for each secret that was found or typed. Raises UsageError."""
+    """Store each secret that was found or typed, and return its reference. Raises UsageError."""
     references: dict[str, SecretReference] = {}
     for number, token in enumerate(template.secrets_in_health_paths, 1):
         stored = store_token(token, number, folder, cluster)
@@ -60,7 +66,7 @@ def store_secrets(template: InitTemplate, folder: Path, cluster: str) -> dict[st
 
 
 def store_token(token: str, number: int, folder: Path, cluster: str) -> dict[str, str]:
-    """The reference to a token: a file that only its owner can read, or else an environment variable."""
+    """Store a token in a file that only its owner can read, or else name a variable for it. Return the reference."""
     if variable := ENV_VAR_PATTERN.fullmatch(token):
         name = variable[1]
         reason = "the load balancer reads it from its environment"
@@ -78,7 +84,10 @@ def store_token(token: str, number: int, folder: Path, cluster: str) -> dict[str
 
 
 def _write_secret(token: bytes, folder: Path, prefix: str, kind: str) -> Path:
-    """A file with another token is kept: another cluster file may refer to it. Raises OSError."""
+    """Write a secret to a numbered file, and return its path. Raises OSError.
+
+    A file with another secret is kept: another cluster file may refer to it.
+    """
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     paths = (folder / f"{prefix}-{number}.{kind}" for number in itertools.count(1))
     path = next(path for path in paths if not path.exists() or path.read_bytes() == token)

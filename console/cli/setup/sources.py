@@ -28,11 +28,11 @@ class BalancerConfigSource(Immutable, kw_only=True):
     extra_paths: tuple[str, ...] = ()
     """Further files of the same load balancer."""
     host: str = ""
-    """`[user@]host[:port]`; empty: this machine."""
+    """The host of the file, as `[user@]host[:port]`; empty for this machine."""
 
     @classmethod
     def parse(cls, text: str, plugin: str, number: int) -> BalancerConfigSource:
-        """`[NAME=]FILE` or `[NAME=]ssh://[user@]host[:port]/FILE`. Raises UsageError."""
+        """Parse `[NAME=]FILE` or `[NAME=]ssh://[user@]host[:port]/FILE`. Raises UsageError."""
         name, remote, rest = text.partition(f"{SHELL_PLUGIN}://")
         if not remote:
             name, equals, path = text.partition("=")
@@ -76,7 +76,7 @@ async def read_authorities(config: WrittenBalancer, files: Files) -> str:
 
 
 async def read_config(source: BalancerConfigSource, files: Files) -> WrittenBalancer:
-    """Raises UsageError."""
+    """Read the configuration of a load balancer with its plugin. Raises UsageError."""
     reader: type[ReadsBalancer] = get_settings().plugins.load(source.plugin, "config")
     try:
         if not source.extra_paths:

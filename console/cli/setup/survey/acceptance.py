@@ -1,4 +1,4 @@
-"""The last question. Its answer also says whether a typed password is stored: Enter never stores one."""
+"""Asks whether the result is right. The answer also says whether a typed password is stored: Enter stores none."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -41,7 +41,7 @@ def ask_for_acceptance(template: InitTemplate, path: Path, *, default: bool) -> 
 
 
 def _choose(choices: list[str], default: str) -> str:
-    """The first letter is enough. A wrong answer is not repeated, because it may be the password."""
+    """Ask until a choice or its first letter is typed. A wrong answer is not repeated: it may be the password."""
     while True:
         typed = click.prompt(f"{QUESTION} ({', '.join(choices)})", default=default, err=True).strip().lower()
         if choice := next((choice for choice in choices if typed in (choice, choice[0])), None):
@@ -50,7 +50,10 @@ def _choose(choices: list[str], default: str) -> str:
 
 
 def _keep_password(answer: str, username: str, password: Secret, path: Path) -> SecretReference | Secret:
-    """Its reference, or the password itself if it is written with the cluster file. Raises OperatorError."""
+    """Keep a typed password as the answer says, and return its reference. Raises OperatorError.
+
+    If it is to be written with the cluster file, the password itself is returned.
+    """
     if answer == "file":
         return password
     if answer == "keyring":

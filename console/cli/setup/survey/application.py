@@ -11,7 +11,7 @@ QUESTION = "Units or containers of the application"
 
 
 def ask_for_application(site: Site, answers: Answers) -> None:
-    """One question for all servers with the same doubt, until each has an answer. Raises click.Abort."""
+    """Ask once for all servers with the same doubt, until each has an answer. Raises click.Abort."""
     hosts = site.list_hosts("app")
     while answers.asks and (doubtful := [host for host in hosts if site.inventories[host.name].application_doubt]):
         first = site.inventories[doubtful[0].name]

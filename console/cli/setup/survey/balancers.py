@@ -32,13 +32,16 @@ class FoundBalancer(Immutable, kw_only=True):
     config: WrittenBalancer
     authorities: str
     peers: Mapping[str, str] = field(default_factory=dict)
-    """The addresses of others, each with its source."""
+    """The addresses of other load balancers, each with its source."""
     sign: str = ""
-    """Why there must be another one."""
+    """Why there must be another load balancer; empty without such a sign."""
 
 
 class BalancerSearch:
-    """A load balancer that is left out would go on sending requests to a drained server, so each sign is followed."""
+    """Finds all load balancers from the given ones.
+
+    One that is left out would go on sending requests to a drained server, so each sign of another one is followed.
+    """
 
     def __init__(self, site: Site, answers: Answers) -> None:
         self._site = site
@@ -46,7 +49,7 @@ class BalancerSearch:
         self._found: list[FoundBalancer] = []
 
     def find(self) -> list[FoundBalancer]:
-        """Raises UsageError or click.Abort."""
+        """Read the given load balancers and those that they name. Raises UsageError or click.Abort."""
         for file in self._answers.files:
             self._add_file(file)
         given = list(dict.fromkeys(self._answers.hosts))
@@ -71,7 +74,7 @@ class BalancerSearch:
         return self._found
 
     def _add_file(self, file: BalancerConfigSource) -> None:
-        """Raises UsageError or click.Abort."""
+        """Add the load balancer of a given configuration file. Raises UsageError or click.Abort."""
         try:
             self._found.append(run_blocking(self._read_remote_file(file) if file.host else self._read_local_file(file)))
         except ShellError as error:
@@ -119,7 +122,10 @@ class BalancerSearch:
         self._answers.hosts.append(destination)
 
     def _confirm_unread(self, host: Host) -> bool:
-        """A wrong name and a host that is down can look the same. One that is down needs another as its model."""
+        """Whether to keep a host to which the login has failed: a wrong name and a host that is down can look the same.
+
+        One that is down needs another load balancer as its model.
+        """
         if self._site.get_referrer("balancer") is THIS_MACHINE:
             return False
         if not self._answers.asks:
@@ -157,7 +163,10 @@ class BalancerSearch:
         site.sources[host.name] = source
 
     async def _read(self, host: Host, file: BalancerConfigSource | None = None) -> FoundBalancer:
-        """One that is down gets the configuration of the first. Raises UsageError or ShellError."""
+        """Read the load balancer on a host. Raises UsageError or ShellError.
+
+        One that is down gets the configuration of the first that was read.
+        """
         site = self._site
         model = host if host.machine else site.get_referrer("balancer")
         async with site.open_shells() as shells:
@@ -194,7 +203,7 @@ def _is_same_machine(one: Host, other: Host) -> bool:
 def _choose_program(
     host: Host, programs: list[tuple[str, WrittenBalancer]], problems: list[str]
 ) -> tuple[str, WrittenBalancer]:
-    """The one with the most web servers: the host may also run the web server of the application."""
+    """Return the program with the most web servers: the host may also run the web server of the application."""
     programs = sorted((each for each in programs if _count_servers(each[1])), key=lambda each: -_count_servers(each[1]))
     if not programs:
         reason = "; ".join(problems) or "no HAProxy or nginx there names servers to which it distributes requests"
@@ -215,6 +224,6 @@ def _keep_plain_servers(config: WrittenBalancer) -> WrittenBalancer:
 
 
 def _count_servers(config: WrittenBalancer) -> int:
-    """A web server that passes all requests to one local process is no load balancer."""
+    """Count the web servers of a configuration. A single local one counts as none: that program is no load balancer."""
     addresses = [server.address for server in config.servers if server.port not in SERVICE_BY_PORT]
     return 0 if len(addresses) == 1 and is_loopback(addresses[0]) else len(addresses)

@@ -21,7 +21,10 @@ PASSWORD_QUESTION = "Password (stored only if you choose so)"
 
 
 class DatabaseLogin:
-    """With files, a refused user is kept: `config roles` may create it afterwards."""
+    """Finds a login that works for the replica set.
+
+    If `init` has started at files, a refused user is kept: `config roles` may create it afterwards.
+    """
 
     def __init__(self, answers: Answers, open_tunnel: Callable[[], AbstractAsyncContextManager[Tunnel | None]]) -> None:
         self._answers = answers
@@ -37,7 +40,7 @@ class DatabaseLogin:
             return replace(found, notes=(note,))
 
     def _try_known_logins(self, found: WrittenSet) -> WrittenSet | None:
-        """None if another one is needed."""
+        """Test the logins that were given, or else none. Return the set, or None if another login is needed."""
         answers = self._answers
         try:
             results = [run_blocking(self._test(found, login)) for login in answers.logins.values() or [None]]
@@ -69,7 +72,7 @@ class DatabaseLogin:
         return complete
 
     async def _test(self, found: WrittenSet, login: Login | None) -> WrittenSet:
-        """Raises UsageError, or OSError if no member answers."""
+        """Return the set as this login sees it. Raises UsageError, or OSError if no member answers."""
         try:
             username = login.username if login else ""
             password = login.password if login else None

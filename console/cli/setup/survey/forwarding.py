@@ -21,7 +21,7 @@ RELAY_EXPLANATION = (
 
 
 def offer_relay(site: Site, answers: Answers) -> None:
-    """For the hosts that are known so far; it asks at most once. Raises click.Abort."""
+    """Offer the relay if sshd forbids forwarding to a host that is known so far; at most once. Raises click.Abort."""
     if site.uses_relay or site.is_forwarding_refused or not (refusals := run_blocking(_list_needed_refusals(site))):
         return
     problem = f"{describe_refusals(refusals)}, and only SSH reaches the services from here"
@@ -38,7 +38,7 @@ def offer_relay(site: Site, answers: Answers) -> None:
 
 
 async def _list_needed_refusals(site: Site) -> Collection[RefusedForwarding]:
-    """None if this machine reaches those services itself."""
+    """Return the forwardings that sshd has refused; nothing if this machine reaches those services itself."""
     addresses = {(host.address, host.port) for host in site.hosts.values() if host.port and not host.is_local}
     async with site.open_shells() as shells:
         await run_together(*(can_connect(*address, Context(name="shell", shells=shells)) for address in addresses))

@@ -20,16 +20,16 @@ class Host(Immutable, kw_only=True):
     role: str
     port: int | None = None
     ips: frozenset[str] = frozenset()
-    """Those of its address, on the host that has named it."""
+    """The IP addresses of its address, as the host that has named it resolves them."""
     destination: str = ""
     """The name for `Shells.on`."""
     machine: Machine | None = None
-    """None: the login has failed."""
+    """What the machine reports about itself; None if the login has failed."""
     problem: str = ""
     has_sudo: bool = False
     is_root: bool = False
     is_local: bool = False
-    """Its loopback address means the machine of the console."""
+    """Whether its loopback address means the machine of the console."""
 
     @property
     def node(self) -> NodeLine:
@@ -40,14 +40,20 @@ class Host(Immutable, kw_only=True):
         return self.ips | self.machine.ips if self.machine else self.ips
 
     def get_reading_shell(self, shells: Shells) -> Shell:
-        """With sudo, if this user has it."""
+        """Return a shell for reads on this host, with sudo if this user has it."""
         return ReadingShell(shells.on(self.destination), as_root=self.has_sudo)
 
 
 THIS_MACHINE = Host(name="this machine", address="127.0.0.1", role="")
-"""It has named the hosts in a local file. It is not read, and SSH does not go through it."""
+"""The console's machine, as the one that has named the hosts in a local file.
+
+It is not read, and SSH does not go through it.
+"""
 
 
 def is_plain_host(text: str) -> bool:
-    """Only such text from a host is passed to SSH: it can be no option, user, port, jump host or command."""
+    """Whether a text is only a host name or an IP address, and no option, user, port, jump host or command.
+
+    Only such text from a host is passed to SSH.
+    """
     return bool(NAME_PATTERN.fullmatch(text)) or (is_ip(text) and "%" not in text)

@@ -42,7 +42,10 @@ async def find_login(shells: SshShells, host: Host, destinations: Sequence[str],
 
 
 async def try_login(shells: SshShells, host: Host, destination: str) -> Host:
-    """The machine must have the address: an alias such as `db1` may belong to another cluster."""
+    """Log in to a destination, and return the host with its machine or with the problem.
+
+    The machine must have the host's address: an alias such as `db1` may belong to another cluster.
+    """
     try:
         route = await shells.route(destination)
     except ShellError as error:

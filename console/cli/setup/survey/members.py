@@ -34,7 +34,10 @@ class MemberSearch:
     """Finds the replica set. The only logins that it tries are those of the operator."""
 
     def __init__(self, site: Site, answers: Answers, template: InitTemplate) -> None:
-        """`template` has the other tiers. Its authorities are used if those of the members cannot be read."""
+        """Begin the search.
+
+        `template` has the other tiers, whose authorities are used if the members' cannot be read.
+        """
         self._site = site
         self._answers = answers
         self._template = template
@@ -45,7 +48,7 @@ class MemberSearch:
         self._seeds: Sequence[WrittenServer] = ()
 
     def find(self, applications: Mapping[str, WrittenApplication]) -> WrittenSet | None:
-        """None if no member is known. Raises UsageError or click.Abort."""
+        """Return the replica set, or None if no member is known. Raises UsageError or click.Abort."""
         if not self._answers.members and not self._answers.may_search:
             return None
         if not self._answers.reads_hosts:
@@ -76,7 +79,7 @@ class MemberSearch:
         return replace(found, members=tuple(members))
 
     def _find_without_hosts(self) -> WrittenSet:
-        """The members keep the addresses that work from this machine, so a login only adds its notes."""
+        """Ask the set directly. The members keep the addresses that work from here, so a login only adds its notes."""
         found = _read_directly(self._answers.members)
         if not (found.answered and self._answers.asks):
             return found
@@ -138,7 +141,10 @@ class MemberSearch:
         return self._connect_to_given()
 
     def _connect_to_given(self) -> WrittenSet:
-        """With files, a loopback address means this machine if it answers there."""
+        """Connect to the members that the operator has given.
+
+        If `init` has started at files, a loopback address means this machine if it answers there.
+        """
         seeds = parse_members(self._answers.members)
         first = seeds.members[0]
         may_be_local = self._answers.starts_at_files and is_loopback(first.address)
@@ -147,7 +153,10 @@ class MemberSearch:
         return self._connect(seeds, "the address that you gave")
 
     def _connect_to_named(self, strings: Mapping[tuple[str, str], Sequence[WrittenServer]]) -> WrittenSet | None:
-        """None unless all strings on a server have a member in common: the others may belong to a test system."""
+        """Connect to the members in a server's connection string, or return None.
+
+        All strings on that server must have a member in common: otherwise some may belong to a test system.
+        """
         for (name, source), members in strings.items():
             others = (other for (server, _), other in strings.items() if server == name)
             if set(members).intersection(*others) and all(is_plain_host(member.address) for member in members):
@@ -156,7 +165,7 @@ class MemberSearch:
         return None
 
     def _add_hosts(self, found: WrittenSet) -> WrittenSet:
-        """Make its members the site's, in place of the former ones."""
+        """Make the members of this set the site's members, in place of the former ones."""
         site = self._site
         if invalid := [member.address for member in found.members if not is_plain_host(member.address)]:
             raise UsageError(f"The member '{invalid[0]}' is no host name. Give the members with --mongodb URI")
@@ -169,7 +178,7 @@ class MemberSearch:
         return found
 
     async def _read_tls(self) -> tuple[str, WrittenTls | None]:
-        """From the first member whose configuration can be read."""
+        """Return the name and the TLS settings of the first member whose configuration can be read."""
         site = self._site
         for host in site.list_hosts("member"):
             if tls := await site.read(host, partial(site.reader.read_member_tls, port=host.port or 0), None):
@@ -177,7 +186,7 @@ class MemberSearch:
         return "", None
 
     async def _ask_members(self, seeds: WrittenSet) -> WrittenSet:
-        """Through SSH first, because names and loopback addresses are meant as the hosts see them."""
+        """Ask the seeds for all members: through SSH first, because addresses are meant as the hosts see them."""
         async with self._site.open_tunnel() as tunnel:
             found = await self._reader.ask_members(seeds, tunnel)
         self._uses_tunnel = found.answered
@@ -206,7 +215,7 @@ class MemberSearch:
 
 
 def parse_members(text: str) -> WrittenSet:
-    """Raises UsageError, without repeating the text: it may contain a password."""
+    """Parse `HOST[:PORT],…` or a URI. Raises UsageError, without repeating the text: it may contain a password."""
     reader: SurveysReplicaSet = get_settings().plugins.load(SURVEY_PLUGIN, "address")()
     try:
         return reader.parse(text)
@@ -215,7 +224,7 @@ def parse_members(text: str) -> WrittenSet:
 
 
 def _read_directly(uri: str) -> WrittenSet:
-    """Error messages do not repeat the URI, because it may contain a password."""
+    """Read the set from this machine. Error messages do not repeat the URI, because it may contain a password."""
     reader: type[ReadsSet] = get_settings().plugins.load("mongodb", "address")
     try:
         return reader.read(uri)

@@ -41,7 +41,7 @@ class Survey:
     """One run of `init`."""
 
     def __init__(self, given: InitTemplate, answers: Answers, out: Path | None) -> None:
-        """`given` has the values of the options; its name may be empty."""
+        """Begin with `given`, which has the values of the options; its name may be empty."""
         self.passwords = SudoPasswords()
         self._given = given
         self._answers = answers
@@ -109,7 +109,10 @@ class Survey:
         return replace(template, failure_domains=parse_failure_domains(template, answers.domains))
 
     def _add_public_url(self, template: InitTemplate) -> InitTemplate:
-        """No configuration shows it, and without counters only its probe shows what clients get."""
+        """Ask for the URL that clients use, and return the template with it.
+
+        No configuration shows that URL, and without counters only its probe shows what clients get.
+        """
         if self._answers.asks and not self._given.probe_urls and (url := ask_until_valid(URL_QUESTION, check_url)):
             self._given = replace(self._given, probe_urls=[url])
         return replace(template, probe_urls=self._given.probe_urls)
@@ -159,12 +162,15 @@ class Survey:
                 raise UsageError("Nothing was written")
 
     def _set_domains(self, template: InitTemplate, text: str) -> None:
-        """Raises UsageError."""
+        """Keep the typed failure domains if they are valid. Raises UsageError."""
         parse_failure_domains(template, text.split())
         self._answers.domains = text.split()
 
 
 def _propose_name(site: Site, template: InitTemplate) -> str:
-    """That of the application, or of its backend. It becomes the name of a file; `lab` selects the lab."""
+    """Propose a name for the cluster: that of the application, or of its backend.
+
+    It must be fit for the name of a file, and not be `lab`, which selects the lab.
+    """
     names = (*(found.health_plugin for found in site.inventories.values()), *template.servers_by_backend)
     return next((name for name in names if re.fullmatch(r"[A-Za-z][\w-]{0,39}", name) and name != "lab"), "cluster")

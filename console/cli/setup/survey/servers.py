@@ -26,7 +26,7 @@ from console.ports.protocols.written import WrittenApplication, WrittenServer
 from console.ports.sudo_passwords import SudoPasswords
 
 Applications = Mapping[str, WrittenApplication]
-"""By the name of the node."""
+"""The settings of the application, by the name of the node."""
 
 
 def find_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[InitTemplate, Applications]:
@@ -45,7 +45,10 @@ def find_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[
 
 
 def _choose_backends(site: Site, template: InitTemplate, answers: Answers) -> InitTemplate:
-    """Only one service may remain, because its hosts get the sudo password."""
+    """Return the template with the backends of the application, and ask if they are unclear.
+
+    Only one service may remain, because its hosts get the sudo password.
+    """
     template = leave_out_other_backends(run_blocking(_unify_addresses(site, template)))
     has_sudo_password = site.passwords and (site.passwords.latest or site.passwords.accepted)
     if is_choice_unclear(template) and not has_sudo_password:  # a search without it could miss the right backend
@@ -55,7 +58,10 @@ def _choose_backends(site: Site, template: InitTemplate, answers: Answers) -> In
 
 
 def _narrow_backends(site: Site, template: InitTemplate, answers: Answers) -> InitTemplate:
-    """Without a search, every backend remains that may be the application's, unless it would get the token."""
+    """Return the template with every backend that may be the application's, for an `init` without a search.
+
+    If there is a health token, only one service may get it.
+    """
     template = leave_out_other_backends(template)
     if answers.reads_hosts and len(template.servers_by_backend) > 1:
         run_blocking(_add_servers(site, template, asks=False))
@@ -82,7 +88,7 @@ def name_servers(site: Site, template: InitTemplate) -> InitTemplate:
 
 
 def change_servers(template: InitTemplate, change: Callable[[str, WrittenServer], WrittenServer]) -> InitTemplate:
-    """`change` gets the name of a load balancer, and one of its servers."""
+    """Return the template with each server replaced by `change(name of its load balancer, server)`."""
     balancers = [
         (name, plugin, msgspec.structs.replace(config, servers=tuple(change(name, each) for each in config.servers)))
         for name, plugin, config in template.balancers
@@ -91,7 +97,7 @@ def change_servers(template: InitTemplate, change: Callable[[str, WrittenServer]
 
 
 async def _unify_addresses(site: Site, template: InitTemplate) -> InitTemplate:
-    """A server is one node, also if the load balancers have it by name, by IP address, and as 127.0.0.1."""
+    """Give each server one address, also if the load balancers have it by name, by IP address, and as 127.0.0.1."""
     if len({frozenset(server.address for server in config.servers) for *_, config in template.balancers}) == 1:
         return template
     ips: dict[tuple[str, str], frozenset[str]] = {}
@@ -137,9 +143,10 @@ async def read_applications(site: Site) -> Applications:
 
 
 def _keep_backends_with_application(site: Site, template: InitTemplate) -> InitTemplate:
-    """A known application decides. A connection string decides only if every host was read.
+    """Return the template with only the backends on whose hosts the application is found.
 
-    Some of these hosts are not the cluster's, so the operator is asked neither for their keys nor for a password.
+    A known application decides. A connection string decides only if every host was read. Some of these hosts are not
+    the cluster's, so the operator is asked neither for their keys nor for a password.
     """
     site = replace(site, passwords=SudoPasswords(may_ask=False))
     run_blocking(_add_servers(site, template, asks=False))
@@ -155,7 +162,10 @@ def _keep_backends_with_application(site: Site, template: InitTemplate) -> InitT
 
 
 def _note_unknown_proxies(site: Site, applications: Applications) -> None:
-    """Without keepalived, this may be the only sign of another load balancer."""
+    """Note the trusted proxies that are no known host.
+
+    Without keepalived, they may be the only sign of another load balancer.
+    """
     known = {ip for host in site.hosts.values() for ip in host.all_ips}
     known.update(*(inventory.virtual_addresses for inventory in site.inventories.values()))
     trusted = {proxy.removesuffix("/32") for found in applications.values() for proxy in found.trusted_proxies}

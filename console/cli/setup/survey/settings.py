@@ -52,7 +52,7 @@ async def add_hosts(site: Site, template: InitTemplate) -> InitTemplate:
 
 
 async def _list_nodes_behind_ssh(site: Site) -> list[str]:
-    """Those whose service answers only through SSH."""
+    """Return the nodes whose service answers only through SSH."""
 
     async def is_behind_ssh(host: Host) -> bool:
         if host.port is None:
@@ -100,7 +100,10 @@ async def _is_resolved_here(host: Host) -> bool:
 
 
 async def add_health_check(site: Site, template: InitTemplate, applications: Applications) -> InitTemplate:
-    """If the load balancers' check has no token, the application's own check is used, provided that it works."""
+    """Return the template with tested settings for the health check.
+
+    If the load balancers' check has no token, the application's own check is used, provided that it works.
+    """
     has_variable = any(secret.startswith("$") for secret in template.secrets_in_health_paths)
     name = next((name for name, found in applications.items() if found.health_token), "")
     if name and (template.is_health_token_missing or has_variable):

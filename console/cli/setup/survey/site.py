@@ -26,27 +26,27 @@ from console.ports.sudo_passwords import SudoPasswords
 DESTINATION_PATTERN = re.compile(r"(\w[\w.+@-]*@)?(\[[\w.:%]+\]|\w[\w.:-]*)(:\d{1,5})?", re.ASCII)
 SUFFIX_BY_ROLE = {"balancer": "lb", "app": "app", "member": "db"}
 MAX_PARALLEL_LOGINS = 8
-"""sshd refuses more than 10 by default, which matters on a jump host."""
+"""How many logins run at once. sshd refuses more than 10 by default, which matters on a jump host."""
 
 
 @dataclass(kw_only=True)
 class Site:
-    """Each step opens its own connections, so that none is idle during a question."""
+    """What the search knows about the hosts. Each step opens its own connections, so none is idle during a question."""
 
     passwords: SudoPasswords | None
-    """None: sudo is not used."""
+    """The sudo passwords; None if sudo is not used."""
     keeps_names: bool = False
-    """Each node keeps the name with which it is added."""
+    """Whether each node keeps the name with which it is added."""
     uses_relay: bool = False
     is_forwarding_refused: bool = False
-    """It is needed, and the operator has not chosen the relay."""
+    """Whether sshd forbids forwarding that is needed, and the operator has not chosen the relay."""
     hosts: dict[str, Host] = field(default_factory=dict)
-    """By the name of the node."""
+    """The hosts, by the name of their node."""
     inventories: dict[str, Inventory] = field(default_factory=dict)
     sources: dict[str, str] = field(default_factory=dict)
     """Where each load balancer was found, by its name."""
     facts: dict[str, list[str]] = field(default_factory=lambda: {role: [] for role in SUFFIX_BY_ROLE})
-    """For each tier, with their sources."""
+    """The facts for the summary of each tier, with their sources."""
     notes: list[str] = field(default_factory=list)
     reader: SurveysHosts = field(default_factory=lambda: get_settings().plugins.load(SURVEY_PLUGIN, "survey")())
 
@@ -64,7 +64,7 @@ class Site:
 
     @asynccontextmanager
     async def open_shells(self) -> AsyncIterator[SshShells]:
-        """As with the cluster file, the name of a node stands for its address."""
+        """Open shells for the known hosts. As with the cluster file, the name of a node stands for its address."""
         hosts = self.hosts.values()
         context = Context(
             name="shell",
@@ -86,7 +86,10 @@ class Site:
             yield Context(name="shell", shells=shells).tunnel
 
     async def read[ResultT](self, host: Host, read: Callable[[Shell], Awaitable[ResultT]], default: ResultT) -> ResultT:
-        """The default if the host cannot be read; a note then says so."""
+        """Return what `read` gets from the shell of a host, or the default if the host cannot be read.
+
+        If the read itself fails, a note says so.
+        """
         if host.machine:
             try:
                 async with self.open_shells() as shells:
@@ -163,7 +166,7 @@ class Site:
             await run_together(*map(read, hosts))
 
     def _reserve_name(self, server: WrittenServer, role: str, names: Sequence[str]) -> Host:
-        """The name that somebody has chosen: in the load balancer, for SSH, or in DNS."""
+        """Add a host under the name that somebody has chosen for it: in the load balancer, for SSH, or in DNS."""
         chosen = [server.name] if server.name != server.address else []
         resolved = [_shorten(name) for name in names if not is_ip(name) and not name.startswith("localhost")]
         name = next(filter(NAME_PATTERN.fullmatch, (*chosen, *self.reader.list_aliases(names), *resolved)), names[0])
@@ -174,7 +177,7 @@ class Site:
         return host
 
     def _choose_name(self, name: str, role: str) -> str:
-        """A host with several roles has a node for each, such as `node1` and `node1-db`."""
+        """Return an unused name for a node. A host with several roles has a node for each: `node1` and `node1-db`."""
         taken = dict.fromkeys((*self.hosts, *(_get_host_part(host.destination) for host in self.hosts.values())), 1)
         return make_unique_name(f"{name}-{SUFFIX_BY_ROLE[role]}" if name in taken else name, taken)
 
@@ -187,7 +190,7 @@ class Site:
         return [self._record(host) for host in hosts]
 
     def _record(self, host: Host) -> Host:
-        """A node that has only an IP address gets the name of its machine."""
+        """Store a host, and return it. A node that has only an IP address gets the name of its machine."""
         self.hosts.pop(host.name, None)
         is_name_needed = self.keeps_names or _get_host_part(host.destination) == host.name != host.address
         is_unnamed = is_ip(host.name.partition("-")[0]) or host.name.startswith("localhost")
@@ -198,7 +201,10 @@ class Site:
 
 
 async def _add_rights(shells: SshShells, host: Host) -> Host:
-    """sudo reports a refused command to root, so it is asked first."""
+    """Return the host with whether this user is root there, or has sudo.
+
+    sudo reports a refused command to root, so it is first asked whether the command is allowed.
+    """
     if host.machine:
         shell = shells.on(host.destination)
         with suppress(ShellError):  # the next read reports it

@@ -31,13 +31,16 @@ def ask_for_start(answers: Answers, *, offers_host: bool) -> None:
 
 
 def set_members(answers: Answers, text: str) -> None:
-    """A URI is kept as it was typed, with its user. Raises UsageError."""
+    """Keep the typed members in the answers. A URI is kept as it was typed, with its user. Raises UsageError."""
     members = parse_members(text)
     answers.members = text if "://" in text else members.uri
 
 
 def _add_files(answers: Answers, plugin: str, text: str) -> None:
-    """They are read once now, so that a wrong path is asked for again. Raises UsageError."""
+    """Add the typed files to the answers. Raises UsageError.
+
+    They are read once now, so that a wrong path is asked for again.
+    """
     files = parse_sources(plugin, text.split(), len(answers.files) + 1)
     BalancerSearch(Site(passwords=None), Answers(asks=True, files=files, reads_hosts=False)).find()
     answers.files = [*answers.files, *files]

@@ -49,7 +49,7 @@ def print_summary(site: Site, template: InitTemplate) -> None:
 
 
 def print_tips(template: InitTemplate) -> None:
-    """What is useful later, and not needed for the first look."""
+    """Print what is useful later, and not needed for the first look."""
     if template.instructions:
         echo(f"\n{template.instructions}", err=True)
         say("`watchkeeper config test` then proves these lines, without taking a server out", "to do: ")

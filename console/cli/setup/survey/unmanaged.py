@@ -25,7 +25,7 @@ DEFAULT_CHECK_URL = "http://SERVER/health"
 CHECK_QUESTION = f"URL that the load balancer checks on each server (Enter: {DEFAULT_CHECK_URL})"
 UNREAD_PROPOSAL: tuple[Mapping[str, str], str] = {}, ""
 CHECK_SETTINGS = ("scheme", "host", "ca_file", "certificate_sha256")
-"""The checked URL is requested like the health check."""
+"""The settings that are copied from the health check, because the checked URL is requested in the same way."""
 
 
 def find_named_servers(site: Site, template: InitTemplate, answers: Answers) -> tuple[InitTemplate, Applications]:
@@ -72,7 +72,7 @@ async def add_flag_settings(site: Site, template: InitTemplate) -> InitTemplate:
 
 
 def _add_servers(site: Site, answers: Answers) -> None:
-    """Ask until each of them can be entered, because a flag needs SSH."""
+    """Add the named servers, and ask again until the login to each works, because a flag needs SSH."""
     while True:
         if not answers.servers:
             answers.servers = ask_until_valid(SERVER_QUESTION, split_names) or ()
