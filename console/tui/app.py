@@ -97,17 +97,17 @@ class Console(FailSafeApp):
         self.theme_library = themes
         self.live_feed = SnapshotFeed(self)
         self.feed = self.live_feed
-        """What new screens show; during a replay, it has no session."""
+        """The feed that new screens show. During a replay, it has no session."""
         self.dashboard_depth = 1
         """The number of screens up to the dashboard of that feed."""
         self.replay: ReplayFeed | None = None
-        """The same as `feed` during a replay."""
+        """The feed of the replay, which is then also `feed`; None outside a replay."""
         self.cluster = cluster
         self.keymap = Keymap.read(config_dir)
         self.load_fleet: Callable[[], Fleet] | None = None
         """Reads the other clusters that can be opened."""
         self.tour = tour
-        """None except in the demo."""
+        """The tour of the demo; None in any other console."""
         self._notice_timer: Timer | None = None
         """The timer that removes the next notice."""
         self._view_history = ["dashboard"]

@@ -52,7 +52,7 @@ class SnapshotFeed:
     def __init__(self, owner: DOMNode) -> None:
         self.change_signal: Signal[Snapshot] = Signal(owner, "snapshot")
         self.events = EventLog()
-        """Newest first."""
+        """The events since the console started, the newest first."""
         self.snapshot: Snapshot | None = None
         self.is_recording = True
         """Whether changes are recorded as events; False during the first read of all sources."""

@@ -36,7 +36,7 @@ class RunbookDriver:
     def __init__(self, owner: DOMNode, get_snapshot: Callable[[], Snapshot]) -> None:
         self.change_signal: Signal[RunbookDriver] = Signal(owner, "runbook")
         self.events: deque[tuple[datetime, RunbookEvent]] = deque(maxlen=MAX_EVENTS)
-        """Newest first."""
+        """The events of the run with their times, the newest first."""
         self.run: RunbookRun | None = None
         self.question: StageQuestion | None = None
         """The open question; the runbook waits for the answer."""

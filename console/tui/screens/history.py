@@ -140,7 +140,7 @@ class HistoryScreen(ListView[HistoryEntry]):
         return draw_rows(summary, width, 1)
 
     async def _open_shared_change(self, entry: HistoryEntry, change: RunState) -> None:
-        """The records of a colleague's change are in the replica set; without them, its summary is shown."""
+        """Show a colleague's change with its records from the replica set; without them, only its summary."""
         team = self._feed.session.team
         work = team.find_run(change.run_id)
         with show_errors(self.app):

@@ -105,7 +105,7 @@ def format_environment(name: str, cluster: str = "") -> Cell:
 
 
 def _list_names(feed: SnapshotFeed, title: str, run: str, width: int, cluster: str = "") -> list[Cell]:
-    """What is always shown: the title, which is cut where there is no room, and the cluster with its environment."""
+    """Return what the header always shows: the title, cut if necessary, and the cluster with its environment."""
     snapshot = feed.snapshot
     cells = [Cell(f" REPLAY {format_time(snapshot.at)} ", styles.ALERT)] if feed.is_replay and snapshot else []
     cluster = snapshot.cluster if snapshot else cluster

@@ -70,7 +70,7 @@ class DashboardParts:
         self._feed = feed
         self._journal_folder = journal_folder
         self._history: RecentHistory | None = None
-        """None until the session is open: the first snapshot does not wait for the journal."""
+        """The panel HISTORY; None until the session is open: the first snapshot does not wait for the journal."""
         self._essential_widths: dict[str, int] = {}
         self._heights: dict[str, int] = {}
         self._selection_state: object = None

@@ -272,7 +272,10 @@ class RunbookPreviewScreen(Form[None]):
             self.run_worker(self._do_dry_run(), group="dry", exclusive=True)
 
     def _follow_cluster(self) -> None:
-        """A value can become valid without a key, as when its node answers again."""
+        """Show the new state, and check the values again.
+
+        One can become valid without a key, as when its node answers again.
+        """
         if self._errors and self._find_errors() != self._errors:
             self.action_reload()
         else:

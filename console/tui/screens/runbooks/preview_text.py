@@ -95,7 +95,7 @@ class DryRunRefusal(Immutable):
 
     @property
     def first_stage_has_no_plan(self) -> bool:
-        """The first stage has no plan, for example because a value is missing: there is nothing to start."""
+        """Whether there is nothing to start: the first stage has no plan, for example because a value is missing."""
         return not self.earlier_stages and self.refused_stage.plan is None and self.refused_stage.check is None
 
     def format_button_label(self, verb: str) -> str:

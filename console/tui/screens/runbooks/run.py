@@ -98,7 +98,10 @@ class RunbookRunScreen(Screen[None]):
         """Why the plan to confirm must be made again; empty when it is current."""
         self._shows_details = False
         self._expected_targets: dict[str, tuple[str, ...]] = {}
-        """Predicted once: the rows must not follow the states through which the run takes the nodes."""
+        """The targets of each stage.
+
+        They are predicted once: the rows must not follow the states through which the run takes the nodes.
+        """
         if driver.run is not None:
             progress = driver.run.progress
             self._expected_targets = predict_targets(progress.runbook, progress.parameter_values, feed.session.snapshot)
