@@ -28,7 +28,7 @@ CLIENT_PIPELINE: list[Document] = [
     {"$sort": {"oldest_connection_id": 1}},
 ]
 IDLE_CURSOR_FILTER = {"type": "idleCursor", "lsid": {"$exists": True}}
-"""The cursors of an initial sync have no session."""
+"""Matches the idle cursors of clients. Those of an initial sync have no session."""
 RUNNING_READ_FILTER = {
     **ACTIVE_CLIENT_FILTER,
     "first_field.k": {"$in": (*READ_COMMANDS, "aggregate")},
@@ -54,13 +54,13 @@ READ_PIPELINE: list[Document] = [
 
 
 async def read_clients(client: Client) -> list[ConnectedClient]:
-    """Raises one of DRIVER_ERRORS."""
+    """Read the clients that are connected to a member, except interactive ones. Raises one of DRIVER_ERRORS."""
     found = map(_parse_client, await _read_client_groups(client))
     return [each for each in found if not each.application.startswith(INTERACTIVE_APPLICATIONS)]
 
 
 async def read_open_reads(client: Client) -> list[OpenRead]:
-    """Raises one of DRIVER_ERRORS."""
+    """Read the running reads and the idle cursors of a member. Raises one of DRIVER_ERRORS."""
     entries = await (await client.admin.aggregate(READ_PIPELINE, batchSize=MAX_OPERATIONS + 1)).to_list()
     idle = [entry for entry in entries if entry["type"] == "idleCursor"]
     running = [entry for entry in entries if entry["type"] != "idleCursor" and not is_internal(entry)]
@@ -74,7 +74,7 @@ async def _read_client_groups(client: Client) -> list[Document]:
 
 
 def _make_connection_entry(group: Document) -> Document:
-    """One of its connections, as `$currentOp` reports it."""
+    """Return one connection of a group of clients, as `$currentOp` would report it."""
     found = _parse_client(group)
     return {
         "client": found.host,
@@ -106,7 +106,10 @@ def _parse_running_read(entry: Document) -> OpenRead:
 
 
 def _parse_idle_cursor(entry: Document, groups: Sequence[Document]) -> OpenRead:
-    """MongoDB reports only a digest of its user. Without access control, any client may own it."""
+    """Convert an idle cursor, with the clients that may own it.
+
+    MongoDB reports only a digest of its user. Without access control, any client may own it.
+    """
     digest = bytes(entry["lsid"].get("uid", b""))
     logins = [(group, user) for group in groups for user in group["users"] if user and _hash_user(user) == digest]
     has_user = digest != hashlib.sha256(b"").digest()

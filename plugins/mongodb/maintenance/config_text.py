@@ -34,7 +34,7 @@ class StoredSetting(Immutable):
         return read_setting(text, self.name)
 
     async def find_write_problem(self) -> str:
-        """Why the setting cannot be written; empty: it can."""
+        """Return why the setting cannot be written, or an empty text if it can."""
         return self._explain_owner(await self.file.read()) or await self.file.find_write_problem()
 
     async def write(self, value: float | None) -> None:
@@ -104,7 +104,7 @@ def set_value(text: str, root: yaml.MappingNode, name: str, value: str) -> str:
 
 
 def _add(text: str, mapping: yaml.MappingNode, keys: Sequence[str], value: str) -> str:
-    """After the last line of the block, so that no comment is separated from the line below it."""
+    """Add a setting after the last line of its block, so that no comment is separated from the line below it."""
     if mapping.flow_style:
         start = mapping.start_mark.index + 1
         return text[:start] + _format_flow(keys, value) + (", " if mapping.value else "") + text[start:]

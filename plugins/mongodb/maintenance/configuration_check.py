@@ -46,7 +46,10 @@ async def verify_configuration(
     unit: MongodUnit | None = None,
     membership: Membership = UNKNOWN_MEMBERSHIP,
 ) -> api.Verification:
-    """Without a unit, the next start is taken to be like that of the process. Raises Refused if it cannot be tested."""
+    """Test whether the next start of mongod would succeed. Raises Refused if that cannot be tested.
+
+    Without a unit, the next start is taken to be like that of the process.
+    """
     if (source := unit or process) is None:
         raise api.Refused("mongod does not answer, and has no unit with its arguments")
     if process:
@@ -75,7 +78,10 @@ async def verify_configuration(
 
 
 async def _has_started_with_present_file(host: MemberHost, process: MongodProcess) -> bool:
-    """For a container. Its own plugin tests the keys and folders, which a unit around it does not."""
+    """Whether the mongod in a container has started after the last change of its configuration file.
+
+    The container's own plugin tests the keys and folders. A unit around it does not, so the answer is then False.
+    """
     if host.units or not host.config_path.startswith("/") or "uptime" not in process.status:
         return False
     start = f"{int(process.status['uptime'])} seconds ago"
@@ -84,7 +90,7 @@ async def _has_started_with_present_file(host: MemberHost, process: MongodProces
 
 
 class _NextStart:
-    """Settings that mongod has parsed. Its methods raise Refused."""
+    """The test of settings that mongod has parsed: would it start and rejoin with them? Its methods raise Refused."""
 
     def __init__(
         self, reader: FileReader, subject: str, written: Settings, process: MongodProcess | None, membership: Membership
@@ -131,7 +137,7 @@ class _NextStart:
         return api.Verification(False, f"{self._subject}: {self._describe(defects)}", fix, program="mongod")
 
     def _accept(self, files: Sequence[NamedFile]) -> api.Verification:
-        """With a fix if something has changed that the console has not stored itself."""
+        """Return a passed test. It has a fix if something has changed that the console has not stored itself."""
         remarks = [f"mongod accepts {self._subject}"]
         unread = [api.clean(file.path) for file in files if self._is_new_credential(file) and file.content is None]
         if unread:
@@ -141,18 +147,21 @@ class _NextStart:
         return api.Verification(True, self._describe(remarks), DIFFERENCE_FIX if has_changed else "")
 
     def _describe(self, statements: Sequence[str]) -> str:
-        """These statements, and each difference that they do not name."""
+        """Join these statements, and add each difference that they do not name."""
         words = {word.strip("(),") for statement in statements for word in statement.split()}
         others = [name for name in self._differences if name not in words]
         return "; ".join([*statements, *(describe_difference(n, self._written, self._running or {}) for n in others)])
 
     def _is_new_credential(self, file: NamedFile) -> bool:
-        """Whether no running process proves that it works."""
+        """Whether a file has a key or certificate of which no running process proves that it works."""
         is_loaded = file.setting not in self._differences and file.age_s >= self._status.get("uptime", float("inf"))
         return file.kind.has_credentials and not is_loaded
 
     async def _describe_data_move(self) -> str:
-        """While the member is down, another directory is right if the data was moved there."""
+        """Describe how the next start would use another data directory; return an empty text if it would not.
+
+        While the member is down, another directory is right if the data was moved there.
+        """
         host = self._reader.host
         written = posixpath.normpath(self._written[DATA_PATH])
         used = posixpath.normpath(self._running[DATA_PATH] if self._running else host.data_path or written)
@@ -184,7 +193,7 @@ class _NextStart:
 
 
 async def read_loaded_keys(peer: Peer, salt: str) -> set[str]:
-    """The digests; empty if its file cannot be read, or has changed since its start."""
+    """Return the digests of a peer's keys; none if its key file cannot be read, or has changed since its start."""
     path = peer.settings.get(KEY_FILE, "")
     if peer.host is None or not peer.host.units or not peer.uptime_s or not path.startswith("/"):
         return set()

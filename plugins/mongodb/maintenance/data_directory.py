@@ -11,7 +11,10 @@ from .host import SHELL_STDIN_COMMAND, MemberHost, format_script
 from .process import MongodProcess
 
 OLD_DATA_DIR_NAME = ".watchkeeper-old-data"
-"""Inside the data directory, which is often a mount point: files are renamed, and never copied."""
+"""The folder for old data.
+
+It is inside the data directory, which is often a mount point, so that files are renamed and never copied.
+"""
 KEPT_FILES_DIR_NAME = "not-deleted-by-watchkeeper"
 MAX_LISTING_BYTES = 4 * 2**20
 REFUSED_EXIT_STATUS = 3
@@ -23,7 +26,10 @@ DirectoryOperation = Literal["move_aside", "move_back", "delete"]
 async def inspect_data_directory(
     host: MemberHost, path: str, process: MongodProcess | None = None
 ) -> api.DataDirectoryInfo:
-    """The state of a data directory; with `process`, only if that uses it and it can be moved. Raises Refused."""
+    """Return the state of a data directory. Raises Refused.
+
+    With `process`, also refuse unless that process uses the directory and the data can be moved.
+    """
     if process:
         return await _read_directory(host, path, "identify", pid=process.pid, hostname=process.hostname)
     return await _read_directory(host, path, "report")
@@ -59,7 +65,7 @@ async def _read_directory(host: MemberHost, path: str, task: str, **variables: o
 async def run_directory_operation(
     host: MemberHost, directory: api.DataDirectory, task: DirectoryOperation, moved_at_s: int = 0
 ) -> None:
-    """Raises Refused or Unclear."""
+    """Move the data aside or back, or delete the old data. Raises Refused or Unclear."""
     owner = await host.as_owner_of(directory.path)
     variables = {"path": directory.path, "identity": directory.directory_id, "moved_at": moved_at_s}
     script = format_script(_load_script(), old=OLD_DATA_DIR_NAME, task=task, **variables)

@@ -65,7 +65,10 @@ class MemberHost(CommandRunner):
             raise api.Refused(f"{title} is not visible on the host {self.host}: {cause}{fix}")
 
     async def list_hidden_processes(self) -> list[MainProcess]:
-        """Those of its units; none if /proc shows all processes, because that is then the better evidence."""
+        """Return the main processes of the node's units if /proc hides processes.
+
+        Otherwise return none, because /proc is then the better evidence.
+        """
         if not await self.read_fact(AreProcessesHidden()):
             return []
         return await list_main_processes(self, self.units or UNIT_PATTERNS)
@@ -96,7 +99,7 @@ class MemberHost(CommandRunner):
         return file
 
     async def open_file(self, path: str) -> TextFile:
-        """A file, with sudo unless the SSH user can replace it."""
+        """Return a file of this host, which is accessed with sudo unless the SSH user can replace it."""
         needs_sudo = bool((await self.run(("sh", "-c", CHECK_WRITABLE_SCRIPT, "sh", path))).status)
         return TextFile(self.node, self.shell, path, needs_sudo, has_secrets=True)
 
@@ -106,7 +109,7 @@ class MemberHost(CommandRunner):
         return await self._find_sudo_user(FILE_OWNER_SCRIPT, f"/proc/{pid}")
 
     async def _find_sudo_user(self, script: str, argument: str) -> str:
-        """An owner as sudo names it; empty if the SSH user is that owner, or root."""
+        """Return the owner that the script prints, as sudo names it; empty if the SSH user is that owner, or root."""
         output = self.get_output(await self.run(("sh", "-c", script, "sh", argument)))
         own_id, owner_id, owner = output.splitlines()[-3:]
         return "" if own_id in ("0", owner_id) else owner

@@ -15,7 +15,7 @@ from .host import MemberHost
 READ_TIMEOUT_S = 5.0
 RECHECK_INTERVAL_S = 60.0
 RETRY_INTERVAL_S = 600.0
-"""While there is old data, which another operator may delete; and after a refusal."""
+"""When a host is read again: while it has old data, which another operator may delete; and after a refusal."""
 READABLE_STATES = (api.MemberState.PRIMARY, api.MemberState.SECONDARY, api.MemberState.RECOVERING)
 NO_ACCESS = "no access"
 NO_OLD_DATA = "none"
@@ -30,7 +30,10 @@ class _Reading(api.Immutable):
 
 
 class OldDataFinder:
-    """A resync restarts its member, so a host without old data is read only once for each process."""
+    """Finds the old data of all members, and remembers it.
+
+    A resync restarts its member, so a host without old data is read only once for each process.
+    """
 
     def __init__(self, access: MemberAccess) -> None:
         self._access = access
@@ -40,15 +43,15 @@ class OldDataFinder:
         self._paths: dict[str, str] = {}
         """The data directory of each process."""
         self._members_without_sudo: set[str] = set()
-        """sudo is not asked again there, because it may log the question."""
+        """The members on which sudo is not asked again, because it may log the question."""
 
     async def list_old_data(self) -> list[api.OldData]:
-        """What is known, after the members that are due have been read."""
+        """Read the members that are due, and return all old data that is known."""
         await api.run_together(*map(self._read_if_due, self._members))
         return [reading.old_data for reading in self._readings.values() if reading.old_data]
 
     def forget(self, member: str) -> None:
-        """After a change of its old data."""
+        """Forget what was read of a member, after a change of its old data."""
         self._readings.pop(member, None)
 
     async def _read_if_due(self, member: str) -> None:

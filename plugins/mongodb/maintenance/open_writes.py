@@ -13,9 +13,12 @@ from plugins.mongodb.current_op import (
 from plugins.mongodb.documents import get_process_id, is_writable
 
 BATCH_STATEMENTS = ("update", "remove", "bulkWrite")
-"""Values of `op`. MongoDB restarts its timer for each statement of such a batch."""
+"""The values of `op` for statements that may be part of a batch. MongoDB restarts its timer for each of them."""
 MAX_BATCH_STATEMENT_S = 0.5
-"""A slower statement is taken for a write of its own, so that a plan does not wait to see whether another follows."""
+"""The longest statement that is taken for a part of a batch.
+
+A slower one is taken for a write of its own, so that a plan does not wait to see whether another follows.
+"""
 DOCUMENT_COMMANDS = ("insert", "update", "delete", "bulkWrite", "findAndModify", "findandmodify")
 OTHER_WRITE_COMMANDS = (
     *("create", "createIndexes", "collMod", "renameCollection", "convertToCapped", "cloneCollectionAsCapped"),
@@ -23,7 +26,7 @@ OTHER_WRITE_COMMANDS = (
 )
 WRITING_STAGES = ("$out", "$merge")
 TEMPORARY_OUTPUT_MARK = ".tmp.agg_out."
-"""While `$out` runs, its namespace is that of a temporary collection."""
+"""The mark in the name of a temporary collection, which is the namespace of `$out` while that runs."""
 REPORTED_FIELDS = (
     *("opid", "connectionId", "op", "ns", "client", "appName", "clientMetadata.driver.name", "effectiveUsers"),
     *("transaction.parameters", "transaction.startWallClockTime"),
@@ -45,7 +48,10 @@ WRITE_FILTERS = [
     {"first_field.k": {"$in": OTHER_WRITE_COMMANDS}},
     {"last_stage.k": {"$in": WRITING_STAGES}},
 ]
-"""With the writes that only wait for the secondaries: their changes are made, but their clients would get an error."""
+"""The filters for operations that write.
+
+They include writes that only wait for the secondaries: their changes are made, but their clients would get an error.
+"""
 TRANSACTION_FILTER = {"transaction.parameters.autocommit": False}
 COMMAND_STAGES: list[Document] = [
     {"$set": {"command": {"$ifNull": ["$cursor.originatingCommand", "$command"]}}},
@@ -75,7 +81,7 @@ PIPELINE: list[Document] = [
 
 
 async def read_open_writes(client: Client) -> OpenWrites:
-    """Raises one of DRIVER_ERRORS."""
+    """Read the open writes and transactions of a member. Raises one of DRIVER_ERRORS."""
     entries = await (await client.admin.aggregate(PIPELINE, batchSize=MAX_OPERATIONS + 1)).to_list()
     hello = await client.admin.command("hello")
     writes = (parse_open_write(entry, get_process_id(hello)) for entry in entries if not is_internal(entry))
@@ -83,7 +89,7 @@ async def read_open_writes(client: Client) -> OpenWrites:
 
 
 def parse_open_write(entry: Document, process: str) -> OpenWrite:
-    """`entry` is a result of PIPELINE."""
+    """Convert one result of PIPELINE."""
     database, is_output, _ = entry.get("ns", "").partition(TEMPORARY_OUTPUT_MARK)
     namespace = f"{database}.$cmd" if is_output else entry.get("ns", "")
     command = {entry["name"]: entry["subject"]} if entry.get("name") else {}
@@ -105,7 +111,7 @@ def parse_open_write(entry: Document, process: str) -> OpenWrite:
 
 
 def _classify(entry: Document) -> WriteKind:
-    """A retryable write has a transaction number too, but no `autocommit`."""
+    """Return the kind of a write. A retryable write has a transaction number too, but no `autocommit`."""
     parameters = entry.get("transaction", {}).get("parameters", {})
     if parameters.get("autocommit") is False:
         return WriteKind.TRANSACTION

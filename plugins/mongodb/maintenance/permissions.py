@@ -23,7 +23,7 @@ REMOVE_RULES_FIX = "Remove the rules for it with visudo"
 ROOT_EQUIVALENT_GROUPS = frozenset(
     {"root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk"}
 )
-"""Their members can usually become root."""
+"""The groups whose members can usually become root."""
 
 
 class OptionalSudoRules(api.Immutable):
@@ -86,7 +86,7 @@ async def _list_permissions(host: MemberHost) -> list[api.Permission]:
 
 
 async def _read_command_lines(host: MemberHost) -> dict[int, str]:
-    """Of each mongod, by its process ID. A space follows each argument. Raises Refused."""
+    """Return the command line of each mongod by its process ID. A space follows each argument. Raises Refused."""
     output = (await host.run(("sh", "-c", LIST_PROCESSES_SCRIPT))).stdout
     command_by_pid = {int(pid): command for pid, command in PROCESS_LINE_PATTERN.findall(output)}
     for process in await host.list_hidden_processes():
@@ -130,7 +130,7 @@ def _describe_omissions(host: MemberHost, problem: api.Refused) -> list[api.Perm
 
 
 def _describe_omission(host: MemberHost, rules: OptionalSudoRules, problem: str) -> api.Permission:
-    """Only a note, because the rules are optional."""
+    """Return a note on why these rules are not printed. It is only a note, because they are optional."""
     note = f"Not printed, because {problem}. Only these need this part: {rules.needed_by}."
     return api.Permission(where=_format_heading(host, rules), note=note, host=host.host)
 

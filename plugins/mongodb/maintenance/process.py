@@ -15,7 +15,7 @@ class MongodProcess(Immutable, kw_only=True):
     pid: int
     argv: tuple[str, ...]
     options: Document
-    """Those of its start, from the file and the command line."""
+    """The options of its start, from the file and the command line."""
     status: Document
     """The answer to serverStatus."""
 
@@ -32,7 +32,10 @@ class MongodProcess(Immutable, kw_only=True):
 
 
 async def read_process(client: Client) -> MongodProcess:
-    """Needs the privileges serverStatus and getCmdLineOpts. Raises one of DRIVER_ERRORS."""
+    """Read the process of a member, with the privileges serverStatus and getCmdLineOpts.
+
+    Raises one of DRIVER_ERRORS.
+    """
     started = await client.admin.command("getCmdLineOpts")
     status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, "metrics": EXCLUDED_METRICS})
     return MongodProcess(

@@ -29,7 +29,10 @@ async def find_next_data_path(host: MemberHost, membership: Membership) -> str:
 
 
 async def _read_data_path(host: MemberHost, unit: MongodUnit, membership: Membership) -> str:
-    """The unit must fit the replica set and the member's port, because a host may have several databases."""
+    """Return the data directory with which the unit would start mongod.
+
+    The unit must fit the replica set and the member's port, because a host may have several databases.
+    """
     result = await run_output_config(FileReader(host, unit), unit.argv)
     if is_rejected(result):
         raise api.Refused(f"mongod rejects its configuration: {describe_error(result)}")

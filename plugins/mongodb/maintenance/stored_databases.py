@@ -14,7 +14,7 @@ from .host import MemberHost
 SYSTEM_DATABASES = ("admin", "config", "local")
 UNNAMED_DATABASES = "databases whose names cannot be read"
 MAX_SYSTEM_DATA_BYTES = 2**20
-"""The collections of a new mongod are smaller."""
+"""The size above which unnamed collections count as data. Those of a new mongod are smaller."""
 MAX_CATALOG_BYTES = 2 * 2**20
 MAX_OUTPUT_BYTES = 16 * 2**20
 READ_SCRIPT = f"""cd -- "$path" 2>/dev/null || {{ echo "cannot open $path" >&2; exit 1; }}
@@ -32,7 +32,10 @@ async def list_stored_databases(host: MemberHost, data_path: str, port: int) -> 
 
 
 async def list_databases_in(host: MemberHost, path: str, *, must_be_in_use: bool) -> tuple[tuple[str, int], ...]:
-    """The same for a data directory; with `must_be_in_use`, only for that of a running mongod. Raises Refused."""
+    """Return the name and the bytes of each database in a data directory, except MongoDB's own. Raises Refused.
+
+    With `must_be_in_use`, also refuse unless a running mongod uses the directory.
+    """
     problem = f"cannot read the catalog in {path}"
     try:
         host = await host.as_owner_of(path)
@@ -53,7 +56,10 @@ async def list_databases_in(host: MemberHost, path: str, *, must_be_in_use: bool
 
 
 def _sum_by_database(file_sizes: dict[str, int], databases: dict[str, str]) -> dict[str, int]:
-    """A file of one block is empty; until the first checkpoint of a new mongod, so is its catalog."""
+    """Return the bytes of each database that is not MongoDB's own.
+
+    A file of one block is empty; until the first checkpoint of a new mongod, so is its catalog.
+    """
     sizes: Counter[str] = Counter()
     for name, size_bytes in file_sizes.items():
         if name in databases:

@@ -32,7 +32,10 @@ from .sizes import Sizes, describe_missing_sizes, select_missing_sizes
 async def compare_with_members(
     host: MemberHost, unit: MongodUnit, membership: Membership, sizes: Sizes
 ) -> api.Preparation:
-    """The files are tested for the corrected settings, so that one message has all differences. Raises Refused."""
+    """Return how the host of a new member differs from the members, and what corrects that. Raises Refused.
+
+    The files are tested for the corrected settings, so that one message has all differences.
+    """
     if not membership.peers:
         raise api.Refused("no member reports its settings")
     reader = FileReader(host, unit, salt=secrets.token_hex())
@@ -87,7 +90,10 @@ async def compare_with_members(
 
 
 async def _read_config(host: MemberHost, unit: MongodUnit, path: str) -> str | None:
-    """The text of its file; None if it is unreadable, or the unit has options. Raises Refused if it is slow."""
+    """Return the text of the configuration file; None if it is unreadable, or the unit has other options.
+
+    Raises Refused if the host does not answer in time.
+    """
     if not path.startswith("/") or unit.has_other_options:
         return None
     file = TextFile(host.node, host.shell, path, has_secrets=True)
@@ -102,7 +108,10 @@ async def _read_config(host: MemberHost, unit: MongodUnit, path: str) -> str | N
 
 
 def _select_writable(settings: Settings, text: str | None, written: Settings) -> dict[str, str]:
-    """No person has to edit the file for a setting without which the member can join."""
+    """Return those of these settings that the console can write into the file itself.
+
+    No person should have to edit the file for a setting without which the member can join.
+    """
     if text is None or find_managing_tool(text):
         return {}
     return {name: value for name, value in settings.items() if try_edits(text, written, {**written, name: value})}

@@ -19,7 +19,7 @@ Changes = Mapping[str, str | None]
 
 PLAIN_VALUE_PATTERN = re.compile(r"[\w/][\w/.,-]*", re.ASCII)
 SSL_NAME_BY_TLS_NAME = {"certificateKeyFile": "PEMKeyFile", "certificateKeyFilePassword": "PEMKeyPassword"}
-"""mongod still reads `net.ssl`, and prints it as `net.tls`. The other names are the same in both."""
+"""The settings that have another name in `net.ssl`, which mongod still reads and prints as `net.tls`."""
 
 
 def plan_edits(text: str, changes: Changes) -> list[tuple[str, str]]:
@@ -35,7 +35,7 @@ def plan_edits(text: str, changes: Changes) -> list[tuple[str, str]]:
 
 
 def _edit_yaml(text: str, name: str, value: str | None) -> Iterator[str]:
-    """The text after each edit."""
+    """Set or remove a setting in a YAML file, and yield the text after each edit."""
     expected = {key: item for key, item in parse_settings(text).items() if key not in (name, _get_ssl_name(name))}
     for removed in dict.fromkeys([_get_ssl_name(name), name]):
         if removed not in parse_settings(text):
@@ -63,7 +63,10 @@ def _get_ssl_name(name: str) -> str:
 
 
 def _set_text(text: str, name: str, value: str) -> str:
-    """Within braces, a comma would end a value without quotes."""
+    """Return the file's text with this value, quoted where necessary.
+
+    Within braces, a comma would end a value without quotes.
+    """
     root = compose_config(text) or yaml.MappingNode("", [])
     if PLAIN_VALUE_PATTERN.fullmatch(value):
         edited = set_value(text, root, name, value)
@@ -75,7 +78,7 @@ def _set_text(text: str, name: str, value: str) -> str:
 
 
 def _comment_out(text: str, name: str) -> Iterator[str]:
-    """The text after each line of the setting, so that the comments in these lines stay."""
+    """Comment out a setting line by line, so that the comments in its lines stay; yield the text after each."""
     root = compose_config(text)
     assert root
     if (numbers := find_lines(text, root, name)) is None:
@@ -89,7 +92,7 @@ def _comment_out(text: str, name: str) -> Iterator[str]:
 
 
 def _edit_old_format(text: str, name: str, value: str | None) -> Iterator[str]:
-    """The same for lines such as `bind_ip = 127.0.0.1`."""
+    """Set or remove a setting in a file with lines such as `bind_ip = 127.0.0.1`; yield the text after each edit."""
     is_parameter = name.startswith(PARAMETER_PREFIX)
     option = "setParameter" if is_parameter else OLD_NAME_BY_SETTING.get(name)
     if option is None or (value and "#" in value):

@@ -36,7 +36,10 @@ class InstructionWriter:
         self._peer = membership.peers[0]
 
     def repair_file(self, file: NamedFile, settings: Settings) -> None:
-        """The lines keep the content of a file with a wrong owner or mode, which can only be tested afterwards."""
+        """Add the correction for a file that is missing, unreadable or rejected.
+
+        The lines keep the content of a file with a wrong owner or mode, which can only be tested afterwards.
+        """
         path = quote(file.path)
         mode = file.status.mode if file.status else 0
         is_too_open = file.kind is FileKind.KEY and mode & 0o077
@@ -79,7 +82,10 @@ class InstructionWriter:
                 self._add_text(f"Set {name} as on {self._peer.name}.")
 
     def _add_edit_lines(self, file: api.NeededFile, before: str, after: str) -> None:
-        """The lines edit the file only while it has its present size, because they name its lines by number."""
+        """Add the shell lines that make this edit.
+
+        The lines edit the file only while it has its present size, because they name its lines by number.
+        """
         commands = list(_list_sed_commands(before, after))
         path = quote(file.path)
         lines = (
@@ -98,7 +104,7 @@ class InstructionWriter:
         self._add_file(file)
 
     def _find_copy(self, file: NamedFile) -> api.NeededFile | None:
-        """None unless all members have the same file."""
+        """Return the copy of a member's file that replaces this one; None unless all members share such a file."""
         source = self._peer.settings.get(file.setting, "")
         is_key = file.kind is FileKind.KEY
         is_shared = is_key or file.kind is FileKind.AUTHORITY or file.setting == "net.tls.CRLFile"
@@ -121,7 +127,10 @@ class InstructionWriter:
             self._add_lines(f"install -D --backup=numbered -m 400 -o {self._user} {paths}", correction=copy)
 
     def _request_certificate(self, path: str, settings: Settings) -> None:
-        """Its private key is made on the host and stays there. Only the site's authority can sign the request."""
+        """Add the instructions for a new certificate.
+
+        Its private key is made on the host and stays there. Only the site's authority can sign the request.
+        """
         key, request, signed = (quote(f"{path}.{suffix}") for suffix in ("key", "csr", "crt"))
         name = f"{'IP' if api.is_ip(self._host_name) else 'DNS'}:{self._host_name}"
         self._add_lines(
@@ -139,7 +148,10 @@ class InstructionWriter:
         )
 
     def _add_lines(self, *lines: str, correction: api.NeededFile | None = None) -> None:
-        """None of them if one would be cut or escaped for the screen, which could change what a shell does."""
+        """Add lines for a root shell.
+
+        If one would be cut or escaped for the screen, which could change what a shell does, add only a note.
+        """
         if any(api.clean(line) != line for line in lines):
             self._add_text(f"Correct the rest on {self._node} by hand: a value is too long, or cannot be shown.")
             return
@@ -148,7 +160,7 @@ class InstructionWriter:
             self._add_file(correction)
 
     def _add_file(self, file: api.NeededFile) -> None:
-        """Two settings may name the same path."""
+        """Add a file for the console to place, but only once: two settings may name the same path."""
         if all(known.path != file.path for known in self.files):
             self.files.append(file)
 
@@ -171,7 +183,10 @@ def try_edits(text: str, written: Settings, wanted: Settings) -> tuple[api.Neede
 
 
 def _list_sed_commands(before: str, after: str) -> Iterator[str]:
-    """The last change first, so that the numbers of the lines before it stay valid."""
+    """Yield the sed commands that turn one text into the other.
+
+    The last change comes first, so that the numbers of the lines before it stay valid.
+    """
     old, new = (text.replace("\r\n", "\n").removesuffix("\n").split("\n") for text in (before, after))
     for kind, start, end, new_start, new_end in reversed(difflib.SequenceMatcher(None, old, new, False).get_opcodes()):
         if kind == "equal":

@@ -19,7 +19,7 @@ FIRST_DATA_FILE = "WiredTiger.wt"
 async def find_other_use(
     host: MemberHost, unit: MongodUnit, written: Settings, files: Sequence[NamedFile], set_name: str
 ) -> str:
-    """The sign of such a use; empty if there is none. `files` are those that its settings name."""
+    """Return a sign that the mongod has another use, or an empty text. `files` are those that its settings name."""
     if written.get(SET_NAME, set_name) != set_name:
         return f"it is configured for the replica set {written[SET_NAME]}"
     if unit.may_change_any_file:

@@ -30,16 +30,19 @@ from plugins.mongodb.maintenance.next_start.settings import (
 from .sizes import CACHE_SHARE, ENGINE_OPTIONS, OPLOG_SIZE
 
 OWN_SETTINGS = ("config", SET_NAME, BIND_IP, PORT, CERTIFICATE_FILE, "net.tls.clusterFile")
-"""Rule 3. The name of the set is compared with the set itself."""
+"""The settings that each host has for itself (rule 3). The name of the set is compared with the set itself."""
 SIZE_SETTINGS = (CACHE_SIZE, OPLOG_SIZE, OPLOG_RETENTION)
-"""The members may have other values than at their start; see sizes.py."""
+"""The sizes, which may have changed since the start of a member; see sizes.py."""
 HOST_PREFIXES = (
     *("processManagement.", "net.unixDomainSocket.", "net.ipv6", "auditLog.", "sharding.", "security.kmip."),
     *("systemLog.destination", "systemLog.logAppend", "systemLog.logRotate", "systemLog.syslogFacility"),
     *("security.enableEncryption", "security.transitionToAuth", TLS_MODE, AUTH_MODE),
     *(*KIND_BY_SETTING, *DATA_LAYOUT_DEFAULTS, *SIZE_SETTINGS, CACHE_SHARE, ENGINE_OPTIONS),
 )
-"""They depend on the unit, the files or the memory of a host, or must fit the data that mongod has already created."""
+"""The settings that are never copied.
+
+They depend on the unit, the files or the memory of a host, or must fit the data that mongod has already created.
+"""
 
 
 def select_shared_settings(own: Settings, peers: Sequence[Peer]) -> dict[str, str]:

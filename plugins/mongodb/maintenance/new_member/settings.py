@@ -27,7 +27,7 @@ IMPLIED_SETTINGS = {**DEFAULTS, AUTH_MODE: "keyFile"}
 
 
 def adopt_settings(written: Settings, membership: Membership, node: str) -> dict[str, str]:
-    """Its own settings, with the set's name and a member's TLS and authentication. Its paths stay."""
+    """Return the new member's settings with the set's name, and a member's TLS and authentication. Its paths stay."""
     peer = membership.peers[0]
     wanted = {**written, SET_NAME: membership.set_name}
     if any(check_port(written, None, membership)):
@@ -47,7 +47,7 @@ def adopt_settings(written: Settings, membership: Membership, node: str) -> dict
 
 
 def _rename(path: str, peer: str, node: str) -> str:
-    """`/etc/ssl/db4.pem` for `/etc/ssl/db1.pem`."""
+    """Replace the peer's name in a path with the node's: `/etc/ssl/db1.pem` becomes `/etc/ssl/db4.pem`."""
     return node.join(re.split(rf"\b{re.escape(peer)}\b", path))
 
 

@@ -29,11 +29,11 @@ CACHE_SHARE = "storage.wiredTiger.engineConfig.cacheSizePct"
 ENGINE_OPTIONS = "storage.wiredTiger.engineConfig.configString"
 RUNTIME_ENGINE_OPTIONS = "wiredTigerEngineRuntimeConfig"
 AUTOMATIC_OPLOG_LIMITS_BYTES = (990 * MIB, 50 * GIB)
-"""Between them, mongod takes 5 % of the free disk space."""
+"""The least and the greatest default size of the oplog. Between them, mongod takes 5 % of the free disk space."""
 MONGOD_OVERHEAD_BYTES = GIB
 
 Sizes = dict[str, float]
-"""By the name of their setting, and in its unit."""
+"""Sizes by the name of their setting, and in its unit."""
 
 
 async def read_common_sizes(access: MemberAccess, peers: Sequence[Peer]) -> Sizes:
@@ -43,7 +43,10 @@ async def read_common_sizes(access: MemberAccess, peers: Sequence[Peer]) -> Size
 
 
 def find_common_sizes(members: Sequence[Sizes]) -> Sizes:
-    """The median, because one member may have another purpose, such as backups."""
+    """Return the median of each size that at least half of the members have chosen.
+
+    It is the median because one member may have another purpose, such as backups.
+    """
     chosen = {name: [own[name] for own in members if name in own] for sizes in members for name in sizes}
     return {name: median_low(values) for name, values in chosen.items() if 2 * len(values) >= len(members)}
 
@@ -73,7 +76,10 @@ async def _read_member(access: MemberAccess, name: str) -> Sizes | None:
 
 
 async def read_chosen_sizes(client: Client) -> Sizes:
-    """The present values, because a resize does not change the options of the start. Raises one of DRIVER_ERRORS."""
+    """Read the sizes that a member does not leave to mongod. Raises one of DRIVER_ERRORS.
+
+    These are the present values, because a resize does not change the options of the start.
+    """
     process = await read_process(client)
     started = flatten_options(process.options)
     sizes: Sizes = {}

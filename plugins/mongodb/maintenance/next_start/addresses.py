@@ -25,7 +25,10 @@ for name; do echo "$name" $(look_up "$name" | cut -d' ' -f1) & done; wait"""
 async def find_address_defects(
     host: MemberHost, written: Settings, running: Settings | None, membership: Membership
 ) -> list[str]:
-    """Names are resolved on the host, as mongod does. Raises Refused, also if a slow lookup may explain a defect."""
+    """Return why mongod could not listen on its addresses, or could not be reached there.
+
+    Names are resolved on the host, as mongod does. Raises Refused, also if a slow lookup may explain a defect.
+    """
     if _listens_everywhere(written):
         return []
     names = {*_list_names(written), *_list_names(running or written), api.split(membership.address)[0]} - {"", "*"}
@@ -38,7 +41,9 @@ async def find_address_defects(
 
 
 async def choose_bind_ip(host: MemberHost, address: str) -> str:
-    """Loopback and the address of the member; behind NAT, the IPv4 addresses of its host. Raises Refused.
+    """Return a `net.bindIp`: loopback and the member's address, or behind NAT the IPv4 addresses of its host.
+
+    Raises Refused.
 
     mongod finds itself in the replica set by its name, which Debian resolves to 127.0.1.1 on the host itself.
     """
@@ -51,7 +56,7 @@ async def choose_bind_ip(host: MemberHost, address: str) -> str:
 
 
 def parse_addresses(output: str) -> dict[str, Addresses]:
-    """By the first word of each line, which may be an address itself."""
+    """Return the addresses in each line by its first word, which may be an address itself."""
     addresses: dict[str, Addresses] = {}
     for words in map(str.split, output.splitlines()):
         for word in words:
@@ -63,7 +68,10 @@ def parse_addresses(output: str) -> dict[str, Addresses]:
 def list_address_defects(
     written: Settings, running: Settings | None, membership: Membership, resolved: Mapping[str, Addresses]
 ) -> Iterator[str]:
-    """Behind NAT, the address in the set is not one of the host; then any other address than loopback may be right."""
+    """Yield what is wrong with `net.bindIp`, given the addresses to which the names resolve.
+
+    Behind NAT, the address in the set is not one of the host; then any other address than loopback may be right.
+    """
     setting = f"{BIND_IP} is {api.clean(written[BIND_IP])}"
     own = resolved.get(OWN_ADDRESSES, set())
     bound = _resolve(written, resolved)
@@ -86,7 +94,7 @@ def list_address_defects(
 
 
 def _list_names(settings: Settings) -> list[str]:
-    """Without Unix sockets."""
+    """Return the names and addresses in `net.bindIp`, without Unix sockets."""
     return [name.strip() for name in settings[BIND_IP].split(",") if "/" not in name]
 
 

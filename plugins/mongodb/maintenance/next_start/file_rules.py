@@ -24,7 +24,7 @@ KEY_PATTERN = re.compile(r"^key (\d+) (\w+)$", re.MULTILINE)
 KEY_LENGTHS = range(6, 1025)
 MAX_KEYS = 2
 MAX_PEM_LENGTH = 50_000
-"""The script cuts a longer file, such as the system's list of authorities."""
+"""The length at which the script cuts a file, such as the system's list of authorities."""
 NEEDED_RIGHTS = {
     FileKind.DIRECTORY: os.W_OK | os.X_OK,
     FileKind.PARENT: os.X_OK,
@@ -48,7 +48,10 @@ def get_key_digests(file: NamedFile) -> set[str]:
 
 
 def explain_uncompared_key(file: NamedFile) -> str:
-    """For a certificate file without a defect; empty if its key was compared, or if its content was not read."""
+    """Return why the key in a certificate file without a defect was not compared with its certificate.
+
+    The text is empty if it was compared, or if the file's content was not read.
+    """
     if file.kind is not FileKind.CERTIFICATE or file.content is None:
         return ""
     if not _load_certificates(file):

@@ -28,7 +28,7 @@ MISSING_PATTERN = re.compile("No such file|Not a directory")
 ALL_RIGHTS = os.R_OK | os.W_OK | os.X_OK
 LAYOUT_FILE = "storage.bson"
 DATA_FILES = ("mongod.lock", "WiredTiger.turtle", "WiredTiger.wt")
-"""One start as root leaves some of them to root."""
+"""Files of the data directory that mongod must be able to write. One start as root leaves some of them to root."""
 
 
 class FileKind(StrEnum):
@@ -39,14 +39,14 @@ class FileKind(StrEnum):
     CERTIFICATE = "certificate"
     AUTHORITY = "authority"
     DIRECTORY = "directory"
-    """It creates files there."""
+    """A folder in which mongod creates files."""
     PARENT = "parent"
-    """It has an output file."""
+    """The folder of an output file."""
     OUTPUT = "output"
     RENAMED = "renamed"
-    """An old log, which it renames."""
+    """An old log, which mongod renames."""
     LAYOUT = "layout"
-    """The options with which the data was written."""
+    """The file with the options with which the data was written."""
 
     @property
     def is_required(self) -> bool:
@@ -92,7 +92,7 @@ class Account(api.Immutable):
     group_ids: frozenset[int]
 
     def get_rights(self, status: FileStatus) -> int:
-        """A sum of `os.R_OK`, `os.W_OK` and `os.X_OK`."""
+        """Return the rights of this account to a file, as a sum of `os.R_OK`, `os.W_OK` and `os.X_OK`."""
         if self.user_id == 0:
             return ALL_RIGHTS
         if self.user_id == status.user_id:
@@ -109,15 +109,15 @@ class NamedFile(api.Immutable):
     status: FileStatus | None = None
     is_missing: bool = False
     rights: int = 0
-    """Of mongod's user."""
+    """The rights of mongod's user to it."""
     age_s: float = 0.0
-    """Since the last change of its content, owner or mode."""
+    """The time since the last change of its content, owner or mode."""
     content: str | None = None
     """What the script prints for its kind; None if it could not be read."""
 
     @property
     def is_hidden(self) -> bool:
-        """It is in a folder that the console cannot enter."""
+        """Whether it is in a folder that the console cannot enter."""
         return self.status is None and not self.is_missing
 
     @property
@@ -126,7 +126,7 @@ class NamedFile(api.Immutable):
 
 
 def list_named_files(settings: Settings, unit: MongodUnit | None) -> list[NamedFile]:
-    """Without those that the unit prepares."""
+    """Return the files that the settings name, without those that the unit prepares."""
     prepared = [_resolve_run(path) for path in unit.prepared_paths] if unit else []
     files = _walk_named_files(settings, unit.directory if unit else "")
     return [file for file in files if not any(map(_resolve_run(file.path).is_relative_to, prepared))]
@@ -161,7 +161,7 @@ class FileReader(api.Immutable):
     unit: MongodUnit | None
     pid: int = 0
     salt: str = ""
-    """Digests of keys can be compared only within one test."""
+    """The salt for the digests of keys, so that they can be compared only within one test."""
 
     async def open_shell_as_mongod(self) -> MemberHost:
         if self.unit:
@@ -180,7 +180,7 @@ class FileReader(api.Immutable):
         return list(await api.run_together(*(self._read_hidden(file, account, now_s) for file in found)))
 
     async def read_directly(self, files: Sequence[NamedFile]) -> list[NamedFile]:
-        """With no other rights than those of `host`."""
+        """Read the files with no other rights than those of `host`."""
         return (await self._run_script(self.host, files))[2]
 
     async def _run_script(self, host: MemberHost, files: Sequence[NamedFile]) -> tuple[Account, int, list[NamedFile]]:

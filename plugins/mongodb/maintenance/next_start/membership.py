@@ -29,7 +29,7 @@ from .settings import (
 
 PEER_TIMEOUT_S = 3.0
 SETTING_BY_PARAMETER = {"tlsMode": TLS_MODE, "clusterAuthMode": AUTH_MODE}
-"""They can be raised while mongod runs."""
+"""The setting of each server parameter that can be raised while mongod runs."""
 
 
 class Peer(api.Immutable, kw_only=True):
@@ -38,27 +38,27 @@ class Peer(api.Immutable, kw_only=True):
     name: str
     settings: Settings
     address: str = ""
-    """In the configuration of the set."""
+    """Its address in the configuration of the set."""
     are_modes_current: bool = True
-    """False: they are those of its start."""
+    """Whether its modes of TLS and authentication are the present ones, and not those of its start."""
     uptime_s: float = 0.0
     host: MemberHost | None = None
 
 
 class Membership(api.Immutable, kw_only=True):
-    """Empty values are unknown, and are not compared."""
+    """What the replica set expects of a member. Empty values are unknown, and are not compared."""
 
     set_name: str = ""
     address: str = ""
-    """Of the member, in the configuration of the set."""
+    """The address of the member in the configuration of the set."""
     console_uses_tls: bool | None = None
     peers: tuple[Peer, ...] = ()
 
 
 async def read_membership(access: MemberAccess, member: str, set_name_in_uri: str, new_address: str = "") -> Membership:
-    """Only from members that answer now, so that a console that was just started has the same result.
+    """Read what the replica set expects of a member. `new_address` is that of one that is about to be added.
 
-    `new_address` is that of a member that is about to be added.
+    Only members that answer now count, so that a console that was just started has the same result.
     """
     views = [view for view in access.list_answering_views() if view.config]
     newest = max(views, key=lambda view: (view.itself.writable, view.config_version or 0), default=None)
@@ -77,7 +77,10 @@ async def read_membership(access: MemberAccess, member: str, set_name_in_uri: st
 
 
 async def _uses_tls(access: MemberAccess, member: str) -> bool | None:
-    """The driver decides it, from several options. This opens no connection."""
+    """Whether the console connects to a member with TLS; None if unknown.
+
+    The driver decides that, from several options. This opens no connection.
+    """
     with suppress(api.Refused):
         async with access.use_monitoring_client(member) as client:
             return client.options.pool_options._ssl_context is not None  # PyMongo has no public name for it
@@ -102,7 +105,7 @@ async def _read_peer(access: MemberAccess, name: str) -> Peer | None:
 
 
 async def _read_process_and_modes(client: Client) -> tuple[MongodProcess, Settings]:
-    """The modes are empty if the user may not read them."""
+    """Read a member's process, and its present modes of TLS and authentication if the user may read them."""
     process = await read_process(client)
     try:
         answer = await client.admin.command({"getParameter": 1, **dict.fromkeys(SETTING_BY_PARAMETER, 1)})
@@ -113,7 +116,7 @@ async def _read_process_and_modes(client: Client) -> tuple[MongodProcess, Settin
 
 
 def list_rejoin_defects(written: Settings, running: Settings | None, membership: Membership) -> Iterator[str]:
-    """`running` is None while the member does not answer."""
+    """Yield why a member could not rejoin with the written settings. `running` is None while it does not answer."""
     if membership.set_name and written.get(SET_NAME) != membership.set_name:
         yield describe_difference(SET_NAME, written, {SET_NAME: membership.set_name}, "in the replica set")
     elif running and not membership.set_name and running.get(SET_NAME) not in (None, written.get(SET_NAME)):
@@ -160,7 +163,10 @@ def _list_conflicts(written: Settings, peer: Peer) -> Iterator[str]:
 
 
 def _are_modes_in_conflict(own: str, other: str, modes: Sequence[str], *, is_current: bool) -> bool:
-    """Members connect in both directions only if their modes are at most one step apart, as in a rolling change."""
+    """Whether the modes of two members keep them from connecting.
+
+    Members connect in both directions only if their modes are at most one step apart, as in a rolling change.
+    """
     if own not in modes or other not in modes:
         return False
     steps = modes.index(own) - modes.index(other)

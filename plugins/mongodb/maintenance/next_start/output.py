@@ -16,11 +16,11 @@ INVALID_OPTIONS_STATUSES = (1, 2)
 RUN_MONGOD_SCRIPT = load_script(__file__, "run_mongod.sh")
 LOGGED_ERROR_PATTERN = re.compile(r'"errmsg":"((?:[^"\\]|\\.)*)"')
 FATAL_MESSAGE_PATTERN = re.compile(r'^{.*"s":"F",.*?"msg":"([^"]*)"', re.MULTILINE)
-"""After some of these, the exit status is 0."""
+"""Matches a fatal message in mongod's log. After some of these, the exit status is 0."""
 
 
 async def run_output_config(reader: FileReader, argv: Sequence[str]) -> api.Completed:
-    """As the SSH user; if that is not enough, as mongod's user where sudo allows it.
+    """Run `mongod --outputConfig` as the SSH user; if that is not enough, as mongod's user where sudo allows it.
 
     Raises Refused unless mongod has accepted or rejected its options.
     """
@@ -40,7 +40,7 @@ async def run_output_config(reader: FileReader, argv: Sequence[str]) -> api.Comp
 
 
 async def read_version(reader: FileReader, program: str) -> str:
-    """Of the program that is installed now; empty if it is unknown."""
+    """Return the version of the mongod that is installed now, or an empty text if it is unknown."""
     result = await reader.host.run_script(
         RUN_MONGOD_SCRIPT, pid=reader.pid, program=program, mode="--version", arguments=""
     )

@@ -11,7 +11,7 @@ from plugins._shared.mongod_options import DEFAULT_DATA_PATH, DEFAULT_PORT, DEFA
 from plugins.mongodb.maintenance.process import MongodProcess
 
 Settings = Mapping[str, str]
-"""By their dotted names; those of DEFAULTS and the port are always there."""
+"""Settings by their dotted names; those of DEFAULTS and the port are always there."""
 
 SET_NAME = "replication.replSetName"
 PORT = "net.port"
@@ -34,7 +34,7 @@ DATA_LAYOUT_DEFAULTS = {
     "storage.wiredTiger.engineConfig.directoryForIndexes": "false",
     "storage.engine": "wiredTiger",
 }
-"""With another value, mongod does not find its files."""
+"""The defaults of the settings for the layout of the data. After a change of one, mongod does not find its files."""
 DEFAULTS = {
     **DATA_LAYOUT_DEFAULTS,
     DATA_PATH: DEFAULT_DATA_PATH,
@@ -47,14 +47,14 @@ PUBLIC_NAME_PATTERN = re.compile(
     r"(^config|file|path|mode|name|bindIp|engine|destination|authorization|role|compressors?|rotate|protocols)$",
     re.IGNORECASE,
 )
-"""Other texts are not shown: a filter or a parameter may contain a secret."""
+"""Matches the settings whose texts may be shown. Others, such as a filter or a parameter, may contain a secret."""
 NUMBER_PATTERN = re.compile(r"-?\d+(\.\d+)?(e[-+]?\d+)?")
 HIDDEN_VALUE = "<password>"
 """What a running mongod reports in the place of a secret."""
 
 
 def parse_printed_settings(output: str) -> dict[str, str]:
-    """From `mongod --outputConfig`. Raises Refused."""
+    """Parse the output of `mongod --outputConfig`. Raises Refused."""
     text = "\n".join(line for line in output.splitlines() if not line.startswith("{"))  # without log lines
     try:
         return flatten_options(yaml.load(text, yaml.BaseLoader))
@@ -76,7 +76,10 @@ def flatten_options(options: Mapping[str, Any]) -> dict[str, str]:
 
 
 def get_running_settings(process: MongodProcess, written: Settings) -> dict[str, str]:
-    """Those of its start; a cache size or retention that was both set and stored since then is no difference."""
+    """Return the settings with which a process has started.
+
+    A cache size or retention that was both set and stored since then has its new value, so that it is no difference.
+    """
     settings = flatten_options(process.options)
     cache_bytes = process.status.get("wiredTiger", {}).get("cache", {}).get("maximum bytes configured", 0)
     hours = process.status.get("oplogTruncation", {}).get("oplogMinRetentionHours", 0)
@@ -87,7 +90,7 @@ def get_running_settings(process: MongodProcess, written: Settings) -> dict[str,
 
 
 def list_differences(written: Settings, running: Settings) -> list[str]:
-    """The names of the settings. Of a secret, only its presence can be compared."""
+    """Return the names of the settings that differ. Of a secret, only its presence can be compared."""
     names = sorted(name for name in {*written, *running} if written.get(name) != running.get(name))
     return [name for name in names if not (name in written and running.get(name) == HIDDEN_VALUE)]
 

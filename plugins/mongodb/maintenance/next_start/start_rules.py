@@ -41,11 +41,11 @@ SETTINGS_THAT_NEED_TLS = (
     *(f"{CERTIFICATE_FILE}Password", "net.tls.clusterPassword", "net.tls.allowConnectionsWithoutCertificates"),
 )
 FIRST_PATCH_THAT_NEEDS_CA = {(4, 4): 29, (5, 0): 25, (6, 0): 14, (7, 0): 6}
-"""The fix of CVE-2024-1351; every release since 7.3 has it."""
+"""The first patch of each series that needs a CA for TLS: the fix of CVE-2024-1351. Every release since 7.3 has it."""
 
 
 def list_start_defects(settings: Settings, unit: MongodUnit | None, version: str) -> Iterator[str]:
-    """`version` is empty if it is unknown."""
+    """Yield why mongod would exit during its start with these settings. `version` is empty if it is unknown."""
     yield from _check_values(settings)
     yield from _check_log(settings)
     yield from _check_tls(settings, version)

@@ -23,27 +23,27 @@ REDIRECTION_PATTERN = re.compile(r"\d?[<>|&;]")
 LAUNCH_WORD_PATTERN = re.compile(r"numactl|env|sh|bash|exec|nice|ionice|taskset|all|[-\d].*|\w+=.*")
 """Programs that run mongod with the unit's user and files, unlike `podman` or `su`; and their options."""
 FILE_PROGRAMS = frozenset({"mkdir", "chown", "chmod", "install", "cp", "touch"})
-"""They change only the paths in their arguments."""
+"""Programs that change only the paths in their arguments."""
 PATHS_BY_KNOWN_SCRIPT = {"percona-server-mongodb-helper.sh": ("/var/log/mongo", "/var/log/mongodb", "/run/mongod.pid")}
 """The scripts of vendors' units, with all that they prepare among the files of mongod."""
 
 
 class MongodUnit(api.Immutable, kw_only=True):
-    """What systemd has loaded, which applies to the next start."""
+    """The unit of a mongod as systemd has loaded it, which applies to the next start."""
 
     name: str
     argv: tuple[str, ...]
     user: str = "root"
     groups: tuple[str, ...] = ()
-    """In addition to those of its user."""
+    """The groups that mongod gets in addition to those of its user."""
     directory: str = "/"
     expects_fork: bool = False
     forbids_fork: bool = False
-    """systemd would take the end of the first process for the end of the service."""
+    """Whether systemd would take the end of the first process for the end of the service."""
     prepared_paths: tuple[str, ...] = ()
-    """They are created or corrected at each start, so their present state proves nothing."""
+    """The paths that are created or corrected at each start, so that their present state proves nothing."""
     may_change_any_file: bool = False
-    """It runs a script before mongod, or gives mongod other files than those of the host."""
+    """Whether the unit runs a script before mongod, or gives mongod other files than those of the host."""
 
     @property
     def has_other_options(self) -> bool:
@@ -59,7 +59,7 @@ async def read_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit:
 
 
 async def find_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit | None:
-    """None if none of these units runs mongod directly. Raises Refused if they cannot be read."""
+    """Return the first of these units that runs mongod directly, or None. Raises Refused if they cannot be read."""
     for name in names:
         properties = dict.fromkeys(PROPERTIES, "") | await host.read_fact(UnitProperties(name, PROPERTIES))
         if unit := parse_unit(name, properties, await _read_environment(host, properties)):
@@ -68,7 +68,7 @@ async def find_unit(host: CommandRunner, names: Sequence[str]) -> MongodUnit | N
 
 
 def parse_unit(name: str, properties: Mapping[str, str], environment: Mapping[str, str]) -> MongodUnit | None:
-    """None if the arguments of mongod are not in the unit."""
+    """Convert the properties of a unit; return None if the arguments of mongod are not in it."""
     command = next(iter(COMMAND_PATTERN.findall(properties["ExecStart"])), "")
     words = VARIABLE_PATTERN.sub(lambda match: environment.get(match[1], ""), command).split()
     programs = [posixpath.basename(word) for word in words]
@@ -97,7 +97,10 @@ def parse_unit(name: str, properties: Mapping[str, str], environment: Mapping[st
 
 
 def _restore_arguments(words: Sequence[str]) -> tuple[str, ...]:
-    """systemctl prints no quotes. An option has at most one value, so further words belong to that value."""
+    """Join the words of a command line into its arguments.
+
+    systemctl prints no quotes. An option has at most one value, so further words belong to that value.
+    """
     argv = [words[0]]
     for word in takewhile(lambda word: not REDIRECTION_PATTERN.match(word), words[1:]):
         if word.startswith("-") or word == "run" or re.fullmatch(r"-[^=]+", argv[-1]):
