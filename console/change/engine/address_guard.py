@@ -34,7 +34,7 @@ RETURN_TIMEOUT_S = 20.0
 
 
 class AddressGuard:
-    """For one run. It does nothing for steps that move no address."""
+    """Guards the virtual addresses during one run. It does nothing for steps that move no address."""
 
     def __init__(self, poller: Poller, sender: StateKeeper) -> None:
         self._poller = poller
@@ -73,7 +73,7 @@ class AddressGuard:
         self._watch = None
 
     async def wait_for_clients(self) -> None:
-        """After the proof of a move: until it is known whether clients are served."""
+        """Wait, after the proof of a move, until it is known whether clients are served."""
         if self._watch:
             await self._watch.wait_for_decision()
 

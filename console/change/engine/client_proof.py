@@ -54,12 +54,12 @@ from console.watch.polling.polling import Poller
 FAILING_ROUNDS = 3
 ROUND_INTERVAL_S = 1.0
 KNOWN_FAULT_TIMEOUT_S = 0.5
-"""For rule 3: an answer that only adds a remark must not delay a repair."""
+"""The time limit of a probe that failed before the run (rule 3). It only adds a remark, and must not delay a repair."""
 PLUGIN_TIMEOUT_S = 120.0
 MIN_FAILED_REQUESTS = 3
-"""For rule 7: fewer errors beside a success may be stray ones."""
+"""The errors from which a returned server has failed despite a success (rule 7). Fewer may be stray ones."""
 PAGE_LOAD_S = 2.0
-"""The requests of one visitor have ended after this time."""
+"""The time after which the requests of one visitor have ended."""
 
 
 class ClientResult(Immutable, kw_only=True):
@@ -78,7 +78,7 @@ def _make_unmeasured_result(reason: str) -> ClientResult:
 
 
 class ClientProof:
-    """For one run."""
+    """Measures after one run whether clients are served, by the rules of this module."""
 
     def __init__(self, poller: Poller, guard: ServiceGuard) -> None:
         self.before = poller.snapshot()
@@ -88,7 +88,10 @@ class ClientProof:
         self._steady_rate_per_s = 0.0
 
     async def observe_traffic(self, plan: Plan) -> None:
-        """Before the run, for rule 5. It takes some seconds, but only if the counters will have to decide."""
+        """Measure before the run whether traffic is steady (rule 5).
+
+        It takes some seconds, but only if the counters will have to decide.
+        """
         snapshot = self._poller.snapshot()
         balancer = snapshot.find_balancer_of_service(plan.target)
         if not (balancer and plan.steps) or any(map(_has_worked, snapshot.probes)):
@@ -107,7 +110,7 @@ class ClientProof:
         self.note_change()
 
     def note_change(self) -> None:
-        """An operation has been answered, so earlier requests prove nothing."""
+        """Note that an operation has been answered, so that earlier requests prove nothing."""
         self._answer_count = self._count_answers()
 
     async def report_only(self) -> ClientResult:
@@ -116,7 +119,10 @@ class ClientProof:
         return _choose_note(await run_together(*map(_contain_plugin_errors, tests)))
 
     async def measure(self, plan: Plan, *, has_failed_before: bool = False) -> ClientResult:
-        """With `has_failed_before`, the run is resumed after this proof, so the earlier errors may be its own."""
+        """Return what clients get now (rules 1 to 6).
+
+        With `has_failed_before`, the run is resumed after this proof, so the earlier errors may be its own.
+        """
         tests = (self._test(prober, plan, has_failed_before) for prober in self._list_probers())
         results = await run_together(*map(_contain_plugin_errors, tests))
         if failed := next((result for result in results if result.failure), None):
@@ -145,7 +151,10 @@ class ClientProof:
         return failed or _make_unmeasured_result(f"no request to {server.name} has succeeded yet: test the site")
 
     async def _count_first_requests(self, server: ReturnedServer) -> Traffic:
-        """While the site has clients, wait for some of their requests: a resumed run has not seen any yet."""
+        """Return the server's first requests.
+
+        While the site has clients, wait for some: a resumed run has seen none.
+        """
         timeout_s = RATE_WINDOW_S if self._poller.snapshot().load.requests_per_s else 0.0
         return await wait_until(
             lambda: server.count_requests(self._poller.snapshot()),
@@ -229,7 +238,10 @@ class ClientProof:
         return _make_unmeasured_result(f"no probe, {_explain_missing_answers(self._poller.snapshot())}")
 
     async def _wait_for_new_answer(self, timeout_s: float) -> bool:
-        """The readings so far can include requests from just before the change, so only a later one counts."""
+        """Wait for a further counted answer, and return whether one came.
+
+        The readings so far can include requests from just before the change, so only a later one counts.
+        """
         answer_count = self._count_answers()
         return await wait_until(lambda: self._count_answers() > answer_count, timeout_s)
 
@@ -248,7 +260,7 @@ class ClientProof:
 
 
 async def _contain_plugin_errors(test: Awaitable[ClientResult]) -> ClientResult:
-    """A probe plugin that raises or hangs says nothing about clients."""
+    """Return the result of a test, or "not measured" if its plugin raises or hangs: that says nothing about clients."""
     result = _make_unmeasured_result("the plugin of a probe has failed")
     with ignore_measuring_errors():
         result = await asyncio.wait_for(test, PLUGIN_TIMEOUT_S)
@@ -256,7 +268,7 @@ async def _contain_plugin_errors(test: Awaitable[ClientResult]) -> ClientResult:
 
 
 def _leads_to_clients(prober: Prober, snapshot: Snapshot) -> bool:
-    """The own address of a load balancer that is out of service does not."""
+    """Whether clients use the probe's address. They do not use that of a load balancer that is out of service."""
     balancer = snapshot.find_balancer(prober.balancer)
     if balancer is None:
         return True
@@ -269,7 +281,10 @@ def _is_standby(snapshot: Snapshot, name: str) -> bool:
 
 
 def _explain_missing_answers(snapshot: Snapshot) -> str:
-    """Clients can be served inside long connections, or through a load balancer that counts nothing."""
+    """Return why the counters show no new answer.
+
+    Clients can be served inside long connections, or through a load balancer that counts nothing.
+    """
     entries = [entry for server in snapshot.app_servers for entry in server.known_pool_entries]
     if count := sum(entry.sessions or 0 for entry in entries if entry.long_connections):
         return f"and traffic inside {pluralize(count, 'open session')} is not counted"
@@ -284,18 +299,21 @@ def _choose_note(results: Sequence[ClientResult]) -> ClientResult:
 
 
 def _report_as_note(results: Sequence[ClientResult]) -> ClientResult:
-    """Some request has succeeded, so a failing probe is only named."""
+    """Return a result that only names a failing probe, for a run after which some request has succeeded."""
     return ClientResult(note=next(filter(None, (result.failure or result.note for result in results)), ""))
 
 
 def _has_worked(probe: Probe) -> bool:
-    """Also if only its last round was lost, to a busy console or a broken tunnel."""
+    """Whether the probe has worked, also if only its last round was lost, to a busy console or a broken tunnel."""
     is_unmeasured = probe.failure is None and probe.outcomes.succeeded > 0
     return probe.is_answered_as_usual or probe.result is SuccessState.PARTLY or is_unmeasured
 
 
 def _judge_stray_failures(name: str, replies: Sequence[ProbeReply]) -> ClientResult:
-    """No failure of the site is not yet a success: all requests may have met a rate limit, or a lost tunnel."""
+    """Return a success if one request has succeeded, and otherwise "not measured".
+
+    No failure of the site is not yet a success: all requests may have met a rate limit, or a lost tunnel.
+    """
     if any(not reply.failure for reply in replies):
         return ClientResult()
     return _make_unmeasured_result(_describe_reply(name, replies[-1]))

@@ -43,7 +43,7 @@ from console.ports.protocols import Holder, LeaseStore, Refused, Unclear
 NO_LEASE_EXPLANATION = "Without it you can only change app servers and load balancers, or repair the replica set"
 NO_LEASE_HINT = "To continue without it, make sure that no other change is running, give --without-lease and type"
 MAX_RENEWAL_AGE_S = 1.0
-"""An older renewal is no check of the lease: this process may have been suspended since."""
+"""The age up to which a renewal counts as a check of the lease. Later, this process may have been suspended."""
 
 
 class LockLost(Exception):
@@ -55,7 +55,7 @@ class ClusterLock:
 
     def __init__(self, run: Run, cluster: LiveCluster) -> None:
         self.without_lease = False
-        """The lease could not be acquired, and the operator continues without it."""
+        """Whether the lease could not be acquired, and the operator continues without it."""
         self._has_begun_without_lease = False
         self._run = run
         self._cluster = cluster
@@ -130,7 +130,7 @@ class ClusterLock:
             await self._report_loss(reason, step)
 
     async def check_known_loss(self, step: int) -> None:
-        """Like `check_held`, but it asks the replica set only if the lease is in doubt."""
+        """Check that the run holds the lock, but ask the replica set only if the lease is in doubt."""
         await self._check_host_lock(step)
         if self._lease and self._lease.is_in_doubt:
             await self.check_held(step)
@@ -160,7 +160,7 @@ class ClusterLock:
             await self.check_known_loss(step)
 
     async def release(self) -> None:
-        """Release it, whatever the outcome of the run; never raises."""
+        """Release the lock, whatever the outcome of the run; never raises."""
         if self._lease:
             await self._lease.release()
         if self._host_lock:
@@ -172,7 +172,7 @@ class ClusterLock:
             self._host_lock = None
 
     async def close(self) -> None:
-        """Release it at the end of the run. A lease that still could not be released then expires."""
+        """Release the lock at the end of the run. A lease that still could not be released then expires."""
         await self.release()
         await self._repeated_releases.close()
 
@@ -184,7 +184,7 @@ class ClusterLock:
             await self._report_loss(reason, step)
 
     async def _report_loss(self, reason: str, step: int | None) -> Never:
-        """Raises LockLost or JournalError."""
+        """Record the loss of the lock, and raise LockLost. Raises JournalError if it cannot be recorded."""
         event = events.LeaseLost(message=reason, fence=self.fence)
         await self._cluster.journal.write(event, run=self._run.id, step=step)
         raise LockLost(reason)
@@ -193,14 +193,14 @@ class ClusterLock:
         return f"{self._run.plan.action} {self._run.plan.target}" if changes_set else ""
 
     def _acquire_host_lock(self) -> HostLock:
-        """Raises HostLockTaken or JournalError."""
+        """Acquire the lock of this machine. Raises HostLockTaken or JournalError."""
         journal = self._cluster.journal
         change = f"{self._run.plan.action} {self._run.plan.target}"
         self._host_lock = HostLock.acquire(journal.path.parent, journal.cluster, self._run.id, change)
         return self._host_lock
 
     async def _acquire_lease(self, store: LeaseStore, host_lock: HostLock) -> HeldLease:
-        """Raises LeaseTaken, Refused or Unclear."""
+        """Acquire the lease in the replica set. Raises LeaseTaken, Refused or Unclear."""
         run = self._run
         snapshot = self._cluster.poller.snapshot()
         if not snapshot.lease and (losses := describe_losses_without_lease(snapshot)):
@@ -233,7 +233,7 @@ class ClusterLock:
         return f"the replica set has just been changed ({change.what} by {change.by}); {left} of the pause are left"
 
     async def _continue_without_lease(self, problem: str) -> None:
-        """Raises RunRefused unless the operator has confirmed it."""
+        """Record that the run continues without the lease. Raises RunRefused unless that is allowed and confirmed."""
         run = self._run
         journal = self._cluster.journal
         if run.plan.blocking_checks:  # without a Primary there is no lease: show the cause

@@ -40,7 +40,7 @@ class CopyWait:
     """Releases the lock of a run for such a wait, and takes it again."""
 
     def __init__(self, run: Run, cluster: LiveCluster, lock: ClusterLock, record_baseline: Callable[[], None]) -> None:
-        """`record_baseline` makes what clients get now the measure for the rest of the run."""
+        """Prepare the wait. `record_baseline` makes what clients get now the measure for the rest of the run."""
         self._run = run
         self._cluster = cluster
         self._lock = lock
@@ -68,7 +68,10 @@ class CopyWait:
                 return result
 
     def observe(self, snapshot: Snapshot) -> None:
-        """Call this during the wait. The run answers only for harm that begins once its member can have clients."""
+        """Look at one snapshot of the wait, for a takeover or the removal of the member. Raises MemberLeft.
+
+        The run answers only for harm that begins once its member can have clients, so the baseline moves until then.
+        """
         member = snapshot.find_member(self._run.plan.target)
         if member is None or member.state is not MemberState.SECONDARY or snapshot.lease:
             self._record_baseline()
@@ -116,7 +119,7 @@ class CopyWait:
         return await wait_until(try_once, inf, stop=lambda _: run.stopped_by, interval_s=LOCK_RETRY_INTERVAL_S)
 
     def _stop_if_taken_over(self) -> None:
-        """A colleague can take the run over while this console is suspended or cut off."""
+        """Stop the run if a colleague has taken it over, as one can while this console is suspended or cut off."""
         sharing = self._cluster.sharing
         if work := sharing and sharing.find_takeover(self._run.id):
             self._run.stop(f"the takeover by {clean(work.owner)}")

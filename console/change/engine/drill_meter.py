@@ -22,12 +22,12 @@ from console.ports.protocols import ProbesWritesOnDemand
 WRITE_INTERVAL_S = 0.05
 REQUEST_INTERVAL_S = 0.1
 EXTRA_MEASURING_TIME_S = 3.0
-"""A drill measures this much longer than its change: clients may notice the change late."""
+"""How much longer than its change a drill measures: clients may notice the change late."""
 ATTEMPT_TIMEOUT_S = 5.0
 RECOVERY_TIMEOUT_S = 30.0
 TICK_INTERVAL_S = 0.1
 SUSPEND_THRESHOLD_S = 1.0
-"""If a timer is later than this, the console did not run, and that time would look like an interruption."""
+"""The delay of a timer above which the console did not run. That time would look like an interruption."""
 
 
 async def measure_run(

@@ -34,7 +34,7 @@ class SignalKind(Enum):
     """What has happened at a step."""
 
     STOP_REQUESTED = auto()
-    """Before the step, or while it only waits."""
+    """The run was asked to stop, before the step or while it only waits."""
     STEP_BLOCKED = auto()
     """A check or a wait before the step has failed."""
     REJOIN_BLOCKED = auto()
@@ -52,7 +52,7 @@ class SignalKind(Enum):
     """The server that the run has returned fails its clients."""
     WORSE_AFTER_STEP = auto()
     CLIENTS_FAIL = auto()
-    """After the last step, as are the following ones."""
+    """Clients fail after the last step. The following signals also come only after that step."""
     CLIENTS_MISSED = auto()
     """The steps have not reached the load balancer that has the clients, or its next reload would undo them."""
     DETOUR_FOUND = auto()
@@ -65,14 +65,14 @@ class Signal(Immutable):
     kind: SignalKind
     message: str = ""
     is_step_unchanged: bool = False
-    """The state is still that from before the step."""
+    """Whether the state is still that from before the step."""
     can_run_be_cause: bool = False
     has_returned_server: bool = False
     is_resumed_after_failure: bool = False
-    """The operator has resumed the run although clients failed after it, and so has chosen to keep it."""
+    """Whether the operator has resumed the run although clients failed after it, and so has chosen to keep it."""
     do_all_requests_fail: bool = False
     is_overloaded: bool = False
-    """The other servers become ever slower without the target."""
+    """Whether the other servers become ever slower without the target."""
     do_other_servers_work: bool = False
     detour_reason: str = ""
     """How clients fail, if the standby has just passed its test; else empty."""
@@ -94,12 +94,12 @@ class Reaction(Enum):
     # Roll back all steps.
     ROLL_BACK = auto()
     ROLL_BACK_AND_MEASURE = auto()
-    """The cause may be another one, so the result says if the rollback has not helped."""
+    """Roll back, and say in the result if that has not helped, because the cause may be another one."""
     RETURN_TO_DOWNTIME = auto()
     TAKE_DETOUR = auto()
     FINISH_DETOUR = auto()
     ACCEPT_REMOVAL = auto()
-    """Someone else has done the work of the rollback."""
+    """Send nothing, because someone else has done the work of the rollback."""
     # Roll back this step.
     TAKE_SERVER_OUT = auto()
     TAKE_BALANCER_OUT = auto()
@@ -123,7 +123,7 @@ class Ending(Immutable):
     reaction: Reaction
     reason: str = ""
     blames_server: bool = False
-    """The server that the run has returned fails its clients."""
+    """Whether the server that the run has returned fails its clients."""
 
 
 def choose_ending(plan: Plan, number: int, signal: Signal) -> Ending:
@@ -252,7 +252,7 @@ def _can_rollback_help(plan: Plan, last: int, signal: Signal) -> bool:
 
 
 def returns_first_server(plan: Plan) -> bool:
-    """Whether it ends a planned downtime."""
+    """Whether the plan ends a planned downtime."""
     return plan.may_end_downtime and plan.effect is Effect.READY
 
 

@@ -62,7 +62,7 @@ async def _delete_priority_holds(run: Run, cluster: LiveCluster, lock: ClusterLo
 
 
 def _find_priority_hold_store(run: Run, cluster: LiveCluster, lock: ClusterLock) -> LeaseStore | None:
-    """None without the lease, and if the run sets no priority."""
+    """Return the store of the priority holds; None without the lease, and if the run sets no priority."""
     return cluster.lease_store if list_reconfigured_members(run.plan) and not lock.without_lease else None
 
 
@@ -109,7 +109,7 @@ async def _wait_for_holds(cluster: LiveCluster, store: LeaseStore) -> LeaseView:
 
 
 async def _read_holds(cluster: LiveCluster, store: LeaseStore) -> LeaseView:
-    """One read, whose result also goes into the snapshot. Never raises."""
+    """Read the holds once, and put the result into the snapshot too. Never raises."""
     read_s = time.monotonic()
     try:
         async with asyncio.timeout(MAX_WAIT_S):
@@ -144,13 +144,16 @@ async def _update_hold(
 
 
 def _is_repetition(plan: Plan) -> bool:
-    """It changes nothing: it has no steps, or only waits for the sessions of a server that is already drained."""
+    """Whether the plan changes nothing: it has no steps, or only waits for the sessions of a drained server."""
     only_waits = all(step.proof.waits_for_sessions for step in plan.steps)
     return not plan.steps or (only_waits and plan.effect in (Effect.DRAIN, Effect.MAINT))
 
 
 def _may_keep_hold(plan: Plan) -> bool:
-    """A stop or a start changes only a part of a hold, and a plan that changes nothing leaves it to its owner."""
+    """Whether the target's present hold may have to stay.
+
+    A stop or a start changes only a part of a hold, and a plan that changes nothing leaves it to its owner.
+    """
     if plan.hold is None:
         return bool(plan.steps) and plan.effect in (Effect.STOP, Effect.START)
     is_repeated = _is_repetition(plan) and plan.hold.admin_state is not Admin.READY and plan.hold.duration_s is None
@@ -171,7 +174,7 @@ async def _record_later_stop(run: Run, lock: ClusterLock, store: LeaseStore, hol
 async def _record_hold(
     run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore | None, planned: PlannedHold | None
 ) -> str:
-    """Write it to the journal, and to the store if there is one."""
+    """Write the planned hold to the journal, and to the store if there is one; return what to add to the outcome."""
     if planned is None:
         return ""
     target = run.plan.target
@@ -211,7 +214,7 @@ async def _record_hold(
 
 
 async def _find_key_marks(plan: Plan, cluster: LiveCluster, replaced: Hold | None) -> tuple[str, ...]:
-    """Those of the keys with which the target was last in service; empty if they are unknown. Never raises."""
+    """Return the marks of the keys with which the target was last in service; empty if unknown. Never raises."""
     was_ready = any(step.undo and step.undo.new_admin_state is Admin.READY for step in plan.steps)
     if not was_ready:
         return replaced.key_marks if replaced else ()

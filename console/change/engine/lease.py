@@ -35,7 +35,7 @@ CLEANUP_LEASE_TTL_S = 10.0
 RELEASE_TIMEOUT_S = 3.0
 """Limit for the release, so that a process without a terminal ends soon even if the set does not answer."""
 RELEASE_RETRY_TIMEOUT_S = 60.0
-"""Long enough for an election."""
+"""How long a failed release is repeated: long enough for an election."""
 
 RunStatusCallback = Callable[[], str]
 """Returns what the run does now."""
@@ -52,9 +52,9 @@ class HeldLease:
         self, store: LeaseStore, state: LeaseState, sent_s: float, ttl_s: float, status: RunStatusCallback
     ) -> None:
         self.state = state
-        """As it was granted."""
+        """The state of the lease as it was granted."""
         self.is_released = False
-        """The set has confirmed the release."""
+        """Whether the set has confirmed the release."""
         self._store = store
         self._claim_id = state.rid
         self._ttl_s = ttl_s
@@ -66,7 +66,10 @@ class HeldLease:
         self._loss_reason = ""
         self._releasing = asyncio.Event()
         self._tasks = TaskOwner()
-        """Never closed: a renewal in flight must end before the release, which may outlast the run."""
+        """The owner of the renewals.
+
+        It is never closed: one in flight must end before a release that outlasts the run.
+        """
         self._renewals = self._tasks.keep_running("renewing the lease", self._keep_renewing)
 
     @classmethod
@@ -144,7 +147,7 @@ class HeldLease:
         return self._loss_reason
 
     async def release(self) -> None:
-        """Release it; if that fails within RELEASE_TIMEOUT_S, it expires."""
+        """Release the lease; if that fails within RELEASE_TIMEOUT_S, it expires."""
         self._releasing.set()
         await asyncio.wait([self._tasks.start("releasing the lease", self._release())], timeout=RELEASE_TIMEOUT_S)
 
@@ -160,7 +163,7 @@ class HeldLease:
         return self.is_released
 
     async def _keep_renewing(self) -> None:
-        """Renew it regularly and whenever its text changes; retry if the set does not answer."""
+        """Renew the lease regularly and whenever its text changes; retry if the set does not answer."""
         if self._releasing.is_set():  # it was started again after an error
             return
         self._published_status = self._status()
@@ -175,7 +178,7 @@ class HeldLease:
                     await self._renew()
 
     async def _renew(self, changes_set: str = "") -> bool:
-        """Renew it; return whether the set has stored `changes_set`, which a lost answer leaves open."""
+        """Renew the lease; return whether the set has stored `changes_set`, which a lost answer leaves open."""
         sent_s = self._begin_renewal()
         state = await self._store.renew(
             self._claim_id, ttl_s=self._ttl_s, says=self._published_status, changes_set=changes_set

@@ -28,15 +28,15 @@ class LiveCluster(Immutable, kw_only=True):
     planner: PlanFactory
     """Makes the same plans as the front ends show."""
     lease_store: LeaseStore | None
-    """None: there is no lease, and only the lock of this machine applies."""
+    """The store of the lease; None if there is no lease, so that only the lock of this machine applies."""
     safety_settings: SafetyTable
     sharing: RunSharing | None = None
     secrets: tuple[str, ...] = ()
-    """Masked in the log lines that a run shows."""
+    """The secrets that are masked in the log lines that a run shows."""
     read_holding_plans: Callable[[], Mapping[str, Plan]] = dict
     """Reads the changes by which the running runbook keeps nodes out of service, by target."""
     lock_queue: asyncio.Lock = field(default_factory=asyncio.Lock)
-    """A run waits here while its own console restores states, so that this does not refuse it."""
+    """The queue in which a run waits while its own console restores states, so that this does not refuse it."""
 
     async def record(self, run: Run, event: JournalEvent, **fields: Any) -> None:
         """Write one record of a run to the journal. Raises JournalError."""

@@ -31,12 +31,18 @@ from console.watch.polling.polling import Poller
 
 CHOICES_ON_TIMEOUT = ("wait", "extend", long_writes.CUT_OFF, "undo")
 MAX_READ_AGE_S = 1.0
-"""A run reads the Primary just before its first step. That answer is used, so that an ordinary run is not delayed."""
+"""The age up to which an answer is reused. A run reads the Primary just before its first step, so it is not delayed."""
 QUIET_READS_S = MIN_LONG_READ_S + 1.0
-"""The age of a read begins again after its first batch, and with the next collection of a dump."""
+"""How long there must be no long read.
+
+A read's age begins again after its first batch, and with a dump's next collection.
+"""
 READ_INTERVAL_S = 0.25
 KEPT_READS = 2
-"""The last read may have fallen between the interruption of a write and the change of the member's state."""
+"""How many reads are kept.
+
+The last may fall between the interruption of a write and the change of the member's state.
+"""
 
 
 class MemberDrain:
@@ -46,11 +52,11 @@ class MemberDrain:
         self._run = run
         self._poller = poller
         self._drained: set[Question] = set()
-        """Those that have had their wait."""
+        """The questions that have had their wait."""
         self._step_down: StepDown | None = None
-        """The newest one that was sent."""
+        """The newest step-down that was sent."""
         self._reads: deque[OpenWrites] = deque(maxlen=KEPT_READS)
-        """The last ones from before the step-down began."""
+        """The last reads of the open writes from before the step-down began."""
         self._has_step_down_begun = False
 
     async def plan_waits(self, number: int) -> AsyncIterator[Step]:
@@ -125,7 +131,7 @@ class MemberDrain:
                 self._has_step_down_begun = True
 
     async def _read_writes(self, address: str, max_age_s: float) -> OpenWrites | None:
-        """None if they cannot be read."""
+        """Return the open writes of a member; None if they cannot be read."""
         return (await self._read(LongWritesQuestion(address), max_age_s)).long_writes
 
     async def _read(self, question: Question, max_age_s: float) -> Inspection:

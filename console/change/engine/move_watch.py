@@ -31,9 +31,9 @@ from console.watch.polling.polling import Poller
 
 REQUEST_INTERVAL_S = 0.25
 MOVE_MARGIN_S = 2.0
-"""A move takes up to one interval of the announcements. TCP repeats a lost first packet after a second."""
+"""The time that a move gets beyond one interval of the announcements: TCP repeats a lost first packet after 1 s."""
 MIN_WRONG_ANSWERS = 6
-"""More than the move itself breaks."""
+"""The wrong answers in a row from which a move has failed: more than the move itself breaks."""
 MAX_DECISION_TIME_S = 15.0
 
 
@@ -46,7 +46,7 @@ class _RequestSeries:
         self.last_succeeded = 0
         self.failed_reply: ProbeReply | None = None
         self.wrong_answers = 0
-        """Since the last success, like `failed_reply`."""
+        """The number of wrong answers. Like `failed_reply`, it counts since the last success."""
         self._prober = prober
         self._poller = poller
         self._max_gap_s = max_gap_s
@@ -80,7 +80,7 @@ class MoveWatch:
     """Watches one step that may move addresses, and its rollback."""
 
     def __init__(self, poller: Poller, joining_node: str = "") -> None:
-        """A node that joins the election cannot be the cause of a failure while it has no address."""
+        """Prepare the probes. A `joining_node` cannot be the cause of a failure while it has no address."""
         self._joining_node = joining_node
         self.before = poller.snapshot()
         self.failure = ""

@@ -24,12 +24,12 @@ from console.cluster.snapshot import Route, Snapshot
 PERIOD_S = 2.0
 PERIOD_COUNT = 3
 MIN_GROWTH_FACTOR = 1.2
-"""From one period to the next."""
+"""The least growth from one period to the next."""
 FIRST_SIGN_FACTOR = 1.5
 MIN_EXTRA_REQUESTS = 3
 MIN_EXTRA_MS = 50.0
 MAX_WAIT_S = 20.0
-"""What grows for longer than this without an overload grows too slowly to be waited for."""
+"""The longest wait. What grows for longer without an overload grows too slowly to be waited for."""
 
 
 class _Reading(NamedTuple):
@@ -119,7 +119,10 @@ class _BackendWatch:
 
 
 def _is_undecided(signs_for_s: float, latest_times_ms: list[float]) -> bool:
-    """Two periods are needed to see whether answers still become slower."""
+    """Whether it is still open if the first signs become an overload.
+
+    Two periods are needed to see whether answers still become slower.
+    """
     return signs_for_s < 2 * PERIOD_S or (signs_for_s < MAX_WAIT_S and _is_growing(latest_times_ms))
 
 

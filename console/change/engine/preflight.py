@@ -85,7 +85,10 @@ def find_blocking_run(unfinished: Iterable[RunState], plan: Plan) -> RunState | 
 
 
 async def _plan_on_fresh_data(plan: Plan, first_read: Snapshot, cluster: LiveCluster) -> tuple[Snapshot, Plan]:
-    """Read again if only old or missing data refuses the plan: one slow source makes the others old."""
+    """Return a snapshot and the plan for it.
+
+    The cluster is read again if only old or missing data refuses the plan: one slow source makes the others old.
+    """
 
     def plan_on(snapshot: Snapshot) -> tuple[Snapshot, Plan]:
         return snapshot, cluster.planner(snapshot, plan.action, plan.target, plan.parameters)
@@ -112,6 +115,6 @@ async def report_new_warnings(run: Run) -> None:
 
 
 async def _refresh_installations(plan: Plan, cluster: LiveCluster) -> None:
-    """Before a server gets traffic, compare the files as they are now."""
+    """Read the servers' files again if the plan gives one traffic, so that they are compared as they are now."""
     if plan.effect.adds_traffic and plan.target in cluster.plugins.installation_readers:
         await cluster.poller.read_installations()

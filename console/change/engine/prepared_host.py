@@ -21,7 +21,7 @@ from console.change.values.events import EventKind
 from console.change.values.plan import PlanError, describe_blocking_checks
 
 TIMEOUT_S = 15.0
-"""A program that has just started may fail its first checks."""
+"""How long the checks are repeated, because a program that has just started may fail its first ones."""
 WAY_ON = "With `--prepare no`, the plan prints the commands, so that you can prepare the host and examine it"
 
 

@@ -24,7 +24,7 @@ class StepObservation(Immutable):
     state: StepState
     evidence: str
     is_unchanged: bool
-    """The state is still that from before the step."""
+    """Whether the state is still that from before the step."""
     is_partly_applied: bool = False
 
     @property

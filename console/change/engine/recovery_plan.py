@@ -33,7 +33,7 @@ def judge_recovery(
     *,
     roll_back: bool,
 ) -> Plan:
-    """What it would do now to resume a run, or to roll it back. Raises PlanError."""
+    """Return the plan that would now resume a run, or roll it back. Raises PlanError."""
     if snapshot.expired_lease and snapshot.expired_lease.run == state.run_id:
         snapshot = replace(snapshot, expired_lease=None)  # its own lease is no reason for a warning
     if roll_back:

@@ -63,6 +63,6 @@ def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
 
 
 def _is_change_of_pools(plan: Plan, snapshot: Snapshot) -> bool:
-    """A repeated drain has no steps, but the same purpose."""
+    """Whether the plan changes the pools. A repeated drain counts too: it has no steps, but the same purpose."""
     is_withdrawal = plan.effect.takes_out_of_service and snapshot.find_app_server(plan.target) is not None
     return is_withdrawal or has_pool_operations(plan)

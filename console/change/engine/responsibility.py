@@ -19,7 +19,7 @@ COPYING_STATES = (MemberState.STARTUP, MemberState.STARTUP2)
 
 
 def can_have_caused_failure(plan: Plan, before: Snapshot, now: Snapshot) -> bool:
-    """`before` is the cluster before the first step."""
+    """Whether the run can have caused what clients get `now`. `before` is the cluster before the first step."""
     name = plan.target
     is_server = any(snapshot.find_server_of_service(name) for snapshot in (before, now))
     is_balancer = now.find_balancer_of_service(name) is not None
@@ -53,6 +53,6 @@ def _only_copies_data(before: Snapshot, now: Snapshot, name: str) -> bool:
 
 
 def _list_rejected_probes(snapshot: Snapshot) -> set[str]:
-    """Those that fail before any server could answer them."""
+    """Return the names of the probes that fail before any server could answer them."""
     failing = (probe for probe in snapshot.probes if probe.has_definite_failure)
     return {probe.name for probe in failing if probe.failure is not ProbeFailure.ERROR}

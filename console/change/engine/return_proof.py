@@ -17,7 +17,7 @@ from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 
 MAX_WAIT_S = 30.0
-"""For DNS to list a server that has just started, and for the next answer of an agent."""
+"""The longest wait for DNS to list a server that has just started, and for the next answer of an agent."""
 
 
 async def describe_failed_return(plan: Plan, cluster: LiveCluster) -> str:

@@ -29,7 +29,7 @@ from console.cluster.snapshot import Admin, ServiceState, Snapshot
 
 
 class Rollback:
-    """For the steps of one run."""
+    """Rolls back the steps of one run, and waits for the proof of each rollback."""
 
     def __init__(
         self, run: Run, cluster: LiveCluster, sender: StateKeeper, guards: RunGuards, prover: StepProver
@@ -153,7 +153,10 @@ class Rollback:
         return result
 
     async def _prove_still_running(self, name: str, failure: ProofResult) -> ProofResult:
-        """After a refused stop. A service that has never stopped is unchanged, also if it did not work before."""
+        """Return a success if the service still runs after a refused stop, and otherwise the `failure`.
+
+        A service that has never stopped is unchanged, also if it did not work before.
+        """
         began_s = time.monotonic()
         snapshot = await self._cluster.poller.refresh(background=False, nodes=(name,))
         result = HasServiceState(name, ServiceState.RUNNING).evaluate(snapshot, time.monotonic() - began_s)

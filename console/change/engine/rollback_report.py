@@ -13,7 +13,7 @@ class RollbackReport:
     """The results of one rollback; steps are counted from 1."""
 
     def __init__(self, plan: Plan, copy_leftover: str = "") -> None:
-        """`copy_leftover` is what stays of a copy of data when the first step is rolled back."""
+        """Begin an empty report. `copy_leftover` is what stays of a copy of data when the first step is rolled back."""
         self.has_attempts = False
         self._plan = plan
         self._copy_leftover = copy_leftover

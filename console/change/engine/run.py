@@ -26,7 +26,7 @@ FINAL_EVENT_KINDS = {
     Outcome.UNKNOWN: EventKind.UNKNOWN,
 }
 MAX_EVENTS_WITH_PROGRESS = 200
-"""From this number of events on, progress replaces the progress before it: a wait can last for days."""
+"""The number of events from which progress replaces the progress before it: a wait can last for days."""
 
 
 class Confirmation(Immutable):
@@ -34,19 +34,19 @@ class Confirmation(Immutable):
 
     reason: str = ""
     typed_text: str | None = None
-    """None if the plan requires none."""
+    """The name that the operator has typed; None if the plan requires none."""
     plan_hash: str | None = None
     """Hash of the confirmed plan; None: any."""
     without_lease: bool = False
-    """Run even if the lease cannot be acquired; the cluster's name must be typed then."""
+    """Whether to run even if the lease cannot be acquired; the cluster's name must be typed then."""
     skip_cooldown: bool = False
-    """Run although the replica set has just been changed."""
+    """Whether to run although the replica set has just been changed."""
     is_drill: bool = False
-    """Measure the effect of the change on clients."""
+    """Whether to measure the effect of the change on clients."""
     has_deadline: bool = False
-    """`--deadline` was given, perhaps with its default value."""
+    """Whether `--deadline` was given, perhaps with its default value."""
     is_repair: bool = False
-    """A runbook runs it to end a fault of its servers, so failing requests do not stop it."""
+    """Whether a runbook runs the plan to end a fault of its servers, so that failing requests do not stop it."""
 
 
 class RunRefused(Exception):
@@ -69,30 +69,30 @@ class Run:
         shown: Plan | None = None,
     ) -> None:
         self.id = id or secrets.token_hex(4)
-        """Stays the same when the run is resumed."""
+        """The id, which stays the same when the run is resumed."""
         self.plan = plan
-        """As it runs, with the impact at that time."""
+        """The plan as it runs, with the impact at that time."""
         self.confirmed_plan = shown or plan
-        """As the operator has read it; a rollback has a plan of its own."""
+        """The plan as the operator has read it; a rollback has a plan of its own."""
         self.was_plan_shown = shown is not None
         self.confirmation = confirmation or Confirmation()
         self.events: list[Event] = []
         self.outcome: Outcome | None = None
         self.ended_s: float | None = None
-        """By the monotonic clock."""
+        """When the run has ended, by the monotonic clock."""
         self.is_in_background = False
-        """It waits for a copy of data, or for the lock after that, so other changes can run."""
+        """Whether it waits for a copy of data, or for the lock after that, so that other changes can run."""
         self.stopped_by: str | None = None
         self.stopped_after_step: int | None = None
-        """None unless it has ended between two steps because it was asked to."""
+        """The number of steps done, if it has ended between two steps on request; otherwise None."""
         self.stopped_by_guard = False
-        """Service got worse, so it has stopped by itself, or has only returned its server first."""
+        """Whether it has stopped by itself because service got worse, or has only returned its server first."""
         self.has_failed_client_proof = False
-        """It is resumed with all its steps proved, because clients were not served after them."""
+        """Whether it is resumed with all its steps proved, because clients were not served after them."""
         self.has_service_exited = False
-        """A service that it has started has ended by itself."""
+        """Whether a service that it has started has ended by itself."""
         self.was_plan_outdated = False
-        """It was refused only because the cluster has changed since its plan was made."""
+        """Whether it was refused only because the cluster has changed since its plan was made."""
         self.command_output = ""
         """The masked end of the output of its command, so far."""
         self.client_proof_note = ""
@@ -114,7 +114,7 @@ class Run:
         self.drill_summary = ""
         """What was measured, if it is a completed drill."""
         self.remaining_clients_note = ""
-        """Set if it is done, but the traffic of its server may not follow the new state."""
+        """A note for a run that is done, if the traffic of its server may not follow the new state."""
         self._next_event = asyncio.Event()
         # A task of its own: it does not end with the screen or the command that started it.
         self._task = TaskOwner().start(f"running {plan.title}", self._run(execute))

@@ -25,23 +25,23 @@ RunResult = tuple[Outcome, str]
 
 
 class RunEnder:
-    """For one run."""
+    """Reacts to the signals of one run, and makes its result."""
 
     def __init__(self, run: Run, cluster: LiveCluster, guards: RunGuards, rollback: Rollback) -> None:
         self.failure = ""
         """Why a step has failed; set before its rollback."""
         self.are_all_steps_kept = False
-        """All steps stay in effect, although the run is not done."""
+        """Whether all steps stay in effect, although the run is not done."""
         self.has_taken_detour = False
-        """The plan of the run then has the hold of its detour."""
+        """Whether the clients were sent to the standby. The plan of the run then has the hold of its detour."""
         self.has_server_failed = False
-        """Its target has failed its clients after its return."""
+        """Whether the target has failed its clients after its return."""
         self.has_given_up_hand_back = False
-        """The remaining steps are left out."""
+        """Whether the hand-back was given up, so that the remaining steps are left out."""
         self.warnings: list[str] = []
-        """On the failed steps after which the run has continued."""
+        """The warnings on the failed steps after which the run has continued."""
         self.is_volatile = False
-        """One of the warnings says that a reload can revert the change."""
+        """Whether one of the warnings says that a reload can revert the change."""
         self._run = run
         self._cluster = cluster
         self._guards = guards
@@ -126,7 +126,7 @@ class RunEnder:
         await self._run.emit(EventKind.FAILED, number, reason)
 
     async def _fail(self, number: int, reason: str, last: int, unapplied: Container[int] = ()) -> RunResult:
-        """A step has failed: roll back the step `last` and all before it."""
+        """Report a failed step, and roll back the step `last` and all before it."""
         await self._report_failure(number, reason)
         report = await self._rollback.roll_back_all(last, unapplied)
         if report.has_problems:
@@ -205,7 +205,10 @@ class RunEnder:
         self.warnings.append(describe_later_hand_back(steps[raised - 1], self._cluster.poller.snapshot()))
 
     async def _keep_balancer_out(self, number: int, reason: str, *, rolls_back: bool) -> RunResult:
-        """With `rolls_back`, this step has already let it take addresses."""
+        """End the run with its load balancer kept from the addresses.
+
+        With `rolls_back`, this step had let it take them.
+        """
         plan = self._run.plan
         await self._report_failure(number, reason)
         if rolls_back:

@@ -13,7 +13,7 @@ from console.ports.protocols import Refused, SavesStates
 
 
 async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
-    """Update those of stopped load balancers; return what has failed, for the outcome. Raises JournalError."""
+    """Update the state files of stopped load balancers; return what has failed. Raises JournalError."""
     snapshot = cluster.poller.snapshot()
     server = snapshot.find_server_of_service(run.plan.target)
     if server is None or not any(step.op.changed_balancers for step in run.plan.steps):
@@ -26,7 +26,7 @@ async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) 
 
 
 async def _release_serving_servers(name: str, cluster: LiveCluster, sender: OperationSender) -> str:
-    """A stopped load balancer must not start without the servers on which clients now depend. Return the problem.
+    """Remove the servers that clients now depend on from a stopped load balancer's state file; return any problem.
 
     This follows the last proof, so that a server whose `ready` is rolled back keeps its saved state.
     """

@@ -16,14 +16,17 @@ from console.cluster.snapshot.outcomes import join_periods
 SLOW_FACTOR = 3
 BACKEND_MARGIN_MS = 250.0
 PROBE_MARGIN_MS = 500.0
-"""Larger, because single requests vary more than an average, and include the delays of this machine."""
+"""The margin for a probe.
+
+It is larger: single requests vary more than an average, and include this machine's delays.
+"""
 MIN_SLOW_READINGS = 5
 MIN_QUICK_READINGS = 2
-"""So many in a row end a series."""
+"""The number of quick readings in a row that end a series."""
 
 
 class SlowdownMeter:
-    """Keeps a fixed number of values for each backend and probe."""
+    """Measures how long requests were slow. It keeps a fixed number of values for each backend and probe."""
 
     def __init__(self, before: Snapshot, now_s: float) -> None:
         self._backends = {
@@ -124,13 +127,19 @@ def _index_backends(snapshot: Snapshot) -> dict[tuple[str, str], Route]:
 
 
 def _is_measurable(before: Route, now: Route, answers: Traffic) -> bool:
-    """A few answers that do not move the rounded average count as quick, because it may still be high from before."""
+    """Whether these answers show a response time of their own.
+
+    A few answers that do not move the rounded average count as quick, because it may still be high from before.
+    """
     old_ms, new_ms = ((route.answers and route.answers.mean_response_ms) or 0.0 for route in (before, now))
     return answers.timed >= MIN_REQUESTS_PER_WINDOW or abs(new_ms - old_ms) > ROUNDING_ERROR_MS
 
 
 def find_usual_ms(backend: Route) -> float | None:
-    """Its response time before a run, or None. The last seconds count too: an earlier slowdown is not its effect."""
+    """Return a backend's response time before a run, or None.
+
+    The last seconds count too: an earlier slowdown is not the effect of the run.
+    """
     answers = backend.answers
     if answers is None or answers.mean_response_ms is None or answers.response_sample_count < MIN_REQUESTS_PER_WINDOW:
         return None

@@ -11,7 +11,7 @@ from console.cluster.snapshot import Node, ServiceState
 
 
 class StartWatch:
-    """For one run."""
+    """Watches the services that one run starts, to notice one that exits."""
 
     def __init__(self, run: Run, cluster: LiveCluster) -> None:
         self.exits: ServiceExitDetector | None = None
@@ -22,7 +22,10 @@ class StartWatch:
         self._cluster = cluster
 
     def note_step(self, number: int) -> None:
-        """Set `down_before`. The rollback of a load balancer always waits, because it may return an address to it."""
+        """Note at the first step whether the target runs but does not work, in `down_before`.
+
+        A load balancer is never noted: its rollback always waits, because it may return an address to it.
+        """
         if number > 1:
             return
         snapshot = self._cluster.poller.snapshot()
@@ -36,7 +39,7 @@ class StartWatch:
             self.down_before = node
 
     async def note_answer(self, number: int, op: Operation, answer: SendResult) -> None:
-        """After a start, watch for an exit of the service; if the start has failed, show its log."""
+        """Begin to watch for an exit of a service that was just started; if the start has failed, show its log."""
         if op.stopped_service:
             self.exits = None
         elif op.watched_service:

@@ -34,7 +34,7 @@ class ServiceDegraded(Exception):
 
 
 class StepProver:
-    """For the steps of one run."""
+    """Sends each step of one run, and waits for its proof."""
 
     def __init__(
         self, run: Run, cluster: LiveCluster, lock: ClusterLock, sender: StateKeeper, guards: RunGuards
@@ -53,7 +53,7 @@ class StepProver:
         """What was chosen at the latest deadline, at the prompt or in advance."""
 
     async def send_and_prove(self, number: int, step: Step) -> ProofResult | None:
-        """The result of its proof; None if a stop has ended a wait.
+        """Send a step, and return the result of its proof; None if a stop has ended a wait.
 
         Raises LockLost, ServiceDegraded or MemberLeft.
         """
@@ -116,7 +116,7 @@ class StepProver:
         return result and replace(result, is_copying=bool(run.syncing_step))
 
     async def prove_extra_wait(self, number: int, wait: Step) -> ProofResult | None:
-        """The same as `send_and_prove`, for a wait before the step `number` that is not part of the plan."""
+        """Prove a wait before the step `number` that is not part of the plan; the result is as in `send_and_prove`."""
         await self._run.emit(EventKind.STEP_STARTED, number, wait.description)
         reader = ProofEvaluator(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
         return await self._prove(number, wait, reader, WaitProgress(self._run, number))
@@ -134,7 +134,7 @@ class StepProver:
         return "" if result.is_satisfied else result.message
 
     def _plan_wait(self, deadline_s: float) -> Step | None:
-        """For a plan without such a wait: one for the pools in which its target gets no new requests."""
+        """Return a wait for sessions, for a plan without one: in the pools where its target gets no new requests."""
         snapshot = self._cluster.poller.snapshot()
         server = snapshot.find_app_server(self._run.plan.target)
         if server is None:
@@ -143,7 +143,7 @@ class StepProver:
         return make_session_wait_step(snapshot, server, entries, deadline_s)
 
     async def _holds_anyway(self, proof: Proof, began_s: float) -> bool:
-        """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
+        """Whether the proof holds despite a refusal: the replica set may have elected the wanted Primary by itself."""
         reader = ProofEvaluator(proof, self._cluster, began_s, POLL_DELAY_AFTER_REFUSAL_S)
         timeout_s = began_s + POLL_DELAY_AFTER_REFUSAL_S - time.monotonic()
         return (await wait_until(reader.evaluate, timeout_s, holds=is_satisfied)).is_satisfied

@@ -9,38 +9,41 @@ from console.change.values.proof import Proof, ProofResult
 
 REPORT_INTERVAL_S = 10.0
 SILENT_WAIT_S = 5.0
-"""Most proofs hold within this time, and need no report."""
+"""How long a wait is not reported. Most proofs hold within this time."""
 FIGURES_PATTERN = re.compile(r"(\b\d[\d.]*\s*\S*\s*)+")
 """Numbers with their units, such as `1 h 20 min`. The digit in `db2` is none."""
 
 
 def describe_unmet_proof(proof: Proof, result: ProofResult) -> str:
-    """`app2 is down: HTTP 502 (expected: app2 passes its health check)`."""
+    """Return a text such as `app2 is down: HTTP 502 (expected: app2 passes its health check)`."""
     return f"{result.message} (expected: {proof.description})"
 
 
 class WaitProgress:
-    """Screens show every figure. Logs get one line in REPORT_INTERVAL_S, and new words, such as a phase, at once."""
+    """Reports the progress of one wait.
+
+    Screens show every figure. Logs get one line in REPORT_INTERVAL_S, and new words, such as a phase, at once.
+    """
 
     def __init__(self, run: Run, step: int) -> None:
         self.advanced_s = -inf
-        """By the monotonic clock."""
+        """When the wait has last advanced, by the monotonic clock."""
         self._run = run
         self._step = step
         self._began_s = time.monotonic()
         self._shown = "", ""
         self._logged_s: dict[str, float] = {}
-        """By the words of a message. It has all recent ones, so that two that alternate do not fill the log."""
+        """When the words of each recent message were logged, so that two that alternate do not fill the log."""
 
     async def note_result(self, result: ProofResult) -> None:
-        """For a proof that does not hold yet."""
+        """Report the result of a proof that does not hold yet, and note whether it advances."""
         if result.is_advancing:
             self.advanced_s = time.monotonic()
         if not result.is_data_missing:
             await self.report(result.message)
 
     async def note_late_proof(self, proof: Proof, result: ProofResult) -> None:
-        """For a step whose description names an operation, and not what it waits for afterwards."""
+        """Report what a step waits for if its proof is late, because its description only names the operation."""
         if (
             not (result.is_satisfied or result.is_permanent_failure)
             and time.monotonic() - self._began_s >= SILENT_WAIT_S

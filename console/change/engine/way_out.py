@@ -11,7 +11,10 @@ CHECK_HINT = "`watchkeeper check` shows the cause and the next step"
 
 
 def suggest_way_out(plan: Plan, before: Snapshot, now: Snapshot) -> str:
-    """A node that has returned is not taken out again, because the others may need it all the more."""
+    """Return advice on what ends the harm after this plan.
+
+    A node that has returned is not taken out again, because the others may need it all the more.
+    """
     name = plan.target
     host = find_failover_status(now, name)
     if not (can_have_caused_failure(plan, before, now) or (host and host.standby_fault)):

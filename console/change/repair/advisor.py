@@ -90,7 +90,10 @@ class RepairAdvisor:
         self._searched_for: object = None
         self._fault_keys: set[tuple[str, str]] = set()
         self._noticed_at: dict[str, datetime] = {}
-        """By subject, since the cluster was last healthy: a finding that comes and goes is new only once."""
+        """When each subject first had a fault since the cluster was last healthy.
+
+        A finding that comes and goes is new only once.
+        """
         self._read_nodes: set[str] = set()
         self._exited_nodes: set[str] = set()
         self._unanswered_hosts: set[str] = set()
@@ -171,7 +174,10 @@ class RepairAdvisor:
             self._request_reads(self._search(snapshot), snapshot, age_s)
 
     async def wait_for_repairs(self, snapshot: Snapshot) -> Snapshot:
-        """For a command that ends: the same findings, with the steps that the hosts allow within a few seconds."""
+        """Return the snapshot with the steps that the hosts allow within a few seconds.
+
+        It is for a command that then ends.
+        """
         poller = self._monitor.poller
         await self._read_earlier_attempts()
         self._noticed_at = {}

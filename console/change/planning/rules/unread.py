@@ -28,7 +28,10 @@ def check_unread_data(draft: Draft) -> Iterator[Check]:
 
 
 def _check_sessions(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
-    """Some load balancers count no sessions. One that counts those of other servers has failed to report these."""
+    """Warn if the sessions of a server were not reported.
+
+    Some load balancers count no sessions. One that counts those of other servers has failed to report these.
+    """
     entries = list_backend_servers(tuple(step.proof for step in plan.steps if step.proof.waits_for_sessions))
     for entry in dict.fromkeys(entries):
         if (own := find_pool_member(snapshot, entry)) is None or own.sessions is not None:
@@ -40,7 +43,7 @@ def _check_sessions(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
 
 
 def _check_balancer_configuration(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
-    """It shows which clients are pinned, and what a reload or a restart changes."""
+    """Warn of an unread configuration of a load balancer: it shows pinned clients, and what a reload changes."""
     failed = [balancer for balancer in snapshot.balancers if balancer.facts.config_problem]
     changed = {plan.target, *(entry.balancer for entry in list_backend_servers(plan.steps))} if failed else ()
     for balancer in failed:
@@ -49,7 +52,7 @@ def _check_balancer_configuration(snapshot: Snapshot, plan: Plan) -> Iterator[Ch
 
 
 def _check_member_measurements(snapshot: Snapshot, plan: Plan) -> Iterator[Check]:
-    """The default write concern, a backup lock and index builds decide whether a member may be lost."""
+    """Warn of unread facts that decide whether a member may be lost: write concern, backup lock and index builds."""
     replica_set = snapshot.replica_set
     target = snapshot.find_member(plan.target) if plan.effect.stops_service else None
     is_measured = any(member.backup_lock is not None for member in replica_set.members)  # not by every plugin
@@ -65,7 +68,10 @@ def _check_member_measurements(snapshot: Snapshot, plan: Plan) -> Iterator[Check
 
 
 def _check_installations(snapshot: Snapshot, plan: Plan, servers: Collection[str]) -> Iterator[Check]:
-    """A server is compared with another one before it gets traffic, and may run background tasks until it stops."""
+    """Warn if an installation that the plan relies on could not be read.
+
+    A server is compared with another one before it gets traffic, and may run background tasks until it stops.
+    """
     adds_traffic = plan.effect.adds_traffic
     if plan.target not in servers or not (adds_traffic or plan.effect.stops_service):
         return
@@ -98,7 +104,10 @@ def _report_missing_measurement(name: str, member: Member) -> Check:
 
 
 def _report_failed_read(name: str, reason: str) -> Check:
-    """What the installed permissions never allow is only a warning: a name for every plan would become a habit."""
+    """Return the warning for a failed read, which usually needs a typed name.
+
+    What the installed permissions never allow needs none: a name for every plan would become a habit.
+    """
     check = Check.from_failed_read(name, reason)
     is_denied = check.unread_cause in (ReasonCode.PERMISSION_DENIED, ReasonCode.MISSING_ROLE)
     return replace(check, unread_cause=None) if is_denied else check
