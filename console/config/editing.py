@@ -33,7 +33,7 @@ class NewNode(Immutable, kw_only=True):
 
     @property
     def toml_text_as_spare(self) -> str:
-        """Its `[[nodes]]` table until it has joined the cluster."""
+        """The `[[nodes]]` table that it has until it has joined the cluster."""
         return f"{self.toml_text}spare = true\n"
 
     @property

@@ -8,7 +8,7 @@ from console.tui.keymap import DEFAULT_KEYMAP, Keymap
 
 
 def list_keys_by_screen(keymap: Keymap) -> Iterator[tuple[str, list[dict[str, str]]]]:
-    """For each screen its title, and the keys, id, title and help of its commands."""
+    """Yield the title of each screen, with the keys, id, title and help of its commands."""
     for scope, title in SCREEN_TITLES.items():
         rows = [(keymap.format_keys(cmd), cmd) for cmd in list_commands(scope)]
         yield title, [{"keys": keys, "id": cmd.id, "title": cmd.title, "help": cmd.help} for keys, cmd in rows]

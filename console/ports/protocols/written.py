@@ -185,7 +185,7 @@ class ReadsSet(Protocol):
 
 
 class ReadsReplicaSetThroughTunnel(ReadsSet, Protocol):
-    """Also finds members that this machine cannot reach directly."""
+    """A reader of a replica set that also finds members which this machine cannot reach directly."""
 
     @staticmethod
     async def read_through_tunnel(uri: str, tunnel: Tunnel | None) -> WrittenSet:

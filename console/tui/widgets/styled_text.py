@@ -103,7 +103,7 @@ def draw_note(text: str) -> Content:
 
 
 def cut_lines(lines: Sequence[Content], height: int) -> list[Content]:
-    """At most so many lines; the last one shows that more would follow."""
+    """Return at most `height` lines. If there are more, the last one shows that."""
     if len(lines) <= height:
         return list(lines)
     return [*lines[: height - 1], Content.assemble(lines[height - 1], " …")]
