@@ -28,17 +28,24 @@ class _FaultFile(msgspec.Struct):
 
 
 class AcceptedFaults:
-    """Those of one cluster, in the state directory. If its file cannot be written, they last for this console."""
+    """The faults that the accepted risks of one cluster cover, stored in the state directory.
+
+    If the file cannot be written, only this console remembers them.
+    """
 
     def __init__(self, state_dir: Path, cluster: str) -> None:
         self._path = state_dir / FOLDER / f"{hashlib.sha256(cluster.encode()).hexdigest()[:16]}.json"
         self._named_by_table = self._read()
 
     def complete(self, tables: Iterable[AcceptedRisk]) -> tuple[AcceptedRisk, ...]:
+        """Return these tables, each with the fault that is remembered for it, if there is one."""
         return tuple(self._named_by_table.get(table, table) for table in tables)
 
     def remember(self, tables: Iterable[AcceptedRisk], snapshot: Snapshot) -> None:
-        """Not while a node is unread, faulty or being changed: the faults may then be others than usual."""
+        """Store the fault that each of these tables covers now, unless one is already stored for it.
+
+        Nothing is stored while a node is unread, faulty or being changed, because the faults may then be unusual.
+        """
         named = _index_by_table(risk for risk in snapshot.accepted_risks if risk.fault)
         new = {table: named[table] for table in tables if table in named and table not in self._named_by_table}
         if not new or not _is_calm(snapshot):

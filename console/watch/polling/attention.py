@@ -8,15 +8,15 @@ from console.cluster.snapshot import Health, PoolMember, Snapshot
 from console.cluster.snapshot.questions import ExtraReads
 
 PLANNING_IDLE_AFTER_S = 5.0
-"""A plan on screen is reported with each snapshot; this long after the last time, it has been closed."""
+"""A plan on screen is reported with each snapshot. After this time without a report, it counts as closed."""
 NEW_PLAN_S = 8.0
-"""For this time a plan may wait for its data. After it, the plan only stays open, and its data must stay fresh."""
+"""For this time a new plan may wait for its data. Later, the plan only stays open, and its data must stay fresh."""
 IDLE_AFTER_S = 60.0
 """After this time without a change or a key, less is read and drawn."""
 
 
 class ActivityTracker:
-    """What running changes, plans on screen and the operator depend on."""
+    """Tracks which nodes are being changed or have a plan on screen, and whether the console is idle."""
 
     def __init__(self) -> None:
         self._changes: list[tuple[str, ExtraReads]] = []
@@ -71,7 +71,7 @@ class ActivityTracker:
 
     @contextmanager
     def track_change(self, node: str, extras: ExtraReads) -> Iterator[None]:
-        """Within this block, a change of that node is running."""
+        """Count a change of this node as running within this block."""
         self._changes.append((node, extras))
         try:
             yield
@@ -80,7 +80,7 @@ class ActivityTracker:
 
 
 class BalancerCheckTracker:
-    """The entries of each application server in the pools, in the latest snapshot."""
+    """Tracks the results of the load balancers' health checks for each application server."""
 
     def __init__(self) -> None:
         self._pools: dict[str, tuple[PoolMember, ...]] = {}

@@ -13,7 +13,7 @@ from console.watch.polling.pace import AdaptiveInterval
 from console.watch.polling.source import PolledSource
 
 ACTIVE_AND_IDLE_INTERVAL_FACTORS = 2.0, 5.0
-"""Times the interval of the load balancers, after a change and without one: each read is a command on the host."""
+"""Multiples of the load balancers' interval: after a change, and without one. Each read is a command on the host."""
 
 
 @runtime_checkable
@@ -24,7 +24,10 @@ class _NoticesChanges(Protocol):
 
 
 class FailoverSources:
-    """One source for each host; they read thoroughly only while a change of one of them runs or is planned."""
+    """The sources for the virtual addresses, one for each host.
+
+    They read thoroughly only while a change of one of these hosts runs or is planned.
+    """
 
     def __init__(self, ports: Mapping[str, FailoverPort], interval_s: float, activity: ActivityTracker) -> None:
         self._ports = ports
@@ -32,7 +35,7 @@ class FailoverSources:
         self._requested: set[str] = set()
         self._thorough_read_s = dict.fromkeys(ports, -inf)
         self.complete_since_s = -inf
-        """During the check under the lease: its beginning."""
+        """When the running check under the lease began. No thorough read from before that time is reused."""
         intervals_s = [interval_s * factor for factor in ACTIVE_AND_IDLE_INTERVAL_FACTORS]
         self.sources = [
             PolledSource(
@@ -50,7 +53,7 @@ class FailoverSources:
         return self.is_any_node_being_changed or any(map(self._activity.is_planning, self._ports))
 
     def request_full_reads(self, nodes: Collection[str]) -> list[PolledSource]:
-        """The sources that plans for these nodes need; their next read finds every change."""
+        """Return the sources that plans for these nodes need, and make their next read a thorough one."""
         if self._ports.keys().isdisjoint(nodes):
             return []
         self._requested = set(self._ports)

@@ -16,18 +16,18 @@ MAX_RETRY_DELAY_S = 3600.0
 
 
 class HistoryReader:
-    """Passes each result to `store`."""
+    """Reads the history of the replica set whenever it may have grown, and passes each result to `store`."""
 
     def __init__(self, plugin: object, store: Callable[[ReplicaSetHistory], None]) -> None:
         self._plugin = plugin if isinstance(plugin, ReadsHistory) else None
         self._store = store
         self._term = 0
         self._processes: dict[str, str] = {}
-        """By address, the process that answers; empty if none does."""
+        """The process that answers at the address of each member; an empty text if none does."""
         self._is_due = asyncio.Event()
 
     def record_member_view(self, view: MemberView) -> None:
-        """Read again when a new Primary has acknowledged its first write, and when a member is back."""
+        """Request another read if a new Primary has acknowledged its first write, or if a member is back."""
         before = self._processes.get(view.address)
         self._processes[view.address] = view.itself.process_id
         if view.itself.process_id not in ("", before):
@@ -48,7 +48,7 @@ class HistoryReader:
             retry_delay_s = min(MAX_RETRY_DELAY_S, 2 * retry_delay_s) if problem else RETRY_DELAY_S
 
     async def read(self) -> ReplicaSetHistory:
-        """Never raises."""
+        """Read, store and return the history. A failure becomes its `incomplete_reason`, and is not raised."""
         try:
             async with asyncio.timeout(READ_TIMEOUT_S):
                 history = await self._plugin.read_history() if self._plugin else ReplicaSetHistory()

@@ -12,7 +12,10 @@ from console.ports.protocols import HostFacts, IdentifiesMachines, Shells
 
 
 class HostReader:
-    """Asks for the system again only after a reboot or a failed read, because that is a further command."""
+    """Reads the facts of one host, and the identity of its running system.
+
+    The identity is read again only after a reboot or a failed read, because that is a further command.
+    """
 
     def __init__(self, facts: HostFacts, shells: Shells, node: str, address: str, shell_name: str) -> None:
         self._facts = facts

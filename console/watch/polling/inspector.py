@@ -31,7 +31,7 @@ class Inspector:
         self._read_stamp = read_stamp
         self._kept: dict[Question, KeptInspection] = {}
         self._began_s: dict[Question, float] = {}
-        """When the latest read began. No answer from before that is kept."""
+        """When the latest read of each question began. No answer from before that is kept."""
         self._get_readers = get_readers
         self._publish = publish
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -67,11 +67,14 @@ class Inspector:
         self.request(AccessQuestion(), interval_s)
 
     async def read_all(self, questions: Iterable[Question | None]) -> None:
-        """Read them side by side, each once."""
+        """Read the answers to these questions side by side, each once."""
         await run_together(*map(self.read, set(filter(None, questions))))
 
     async def read(self, question: Question) -> tuple[Inspection, float]:
-        """Read now, and return what was published. A failure is the problem of the inspection."""
+        """Read the answer now, publish it, and return it with the time at which the read began.
+
+        A failure is not raised, but becomes the `problem` of the inspection.
+        """
         readers = self._get_readers()
         began_s = time.monotonic()
         self._began_s[question] = began_s

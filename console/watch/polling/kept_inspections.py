@@ -34,7 +34,7 @@ class KeptInspection(Immutable):
 
 
 async def read_question_stamps(plugins: PluginInstances, snapshot: Snapshot, question: Question) -> tuple[str, ...]:
-    """Empty if its answer cannot be kept."""
+    """Return a stamp of each host on which the answer depends, or none if the answer cannot be kept."""
     if isinstance(question, StopQuestion | StartQuestion | MachineQuestion):
         return await read_stamps(plugins, [question.node])
     # During a fault, the way to the database may be its cause, and no stamp shows the network.

@@ -9,7 +9,7 @@ from console.cluster.views import BalancerView, MemberView, View
 RECENT_CHANGE_WINDOW_S = 15.0
 """For this time after a change, more changes are likely."""
 USED_SHARE_OF_MAX_AGE = 0.7
-"""The rest is for the jitter of an interval, and for a read that is slower than the one before it."""
+"""The part of the allowed age that a pause may use. The rest is a margin for jitter and for a slower read."""
 
 
 class AdaptiveInterval:
@@ -17,9 +17,9 @@ class AdaptiveInterval:
 
     def __init__(self, min_interval_s: float, max_interval_s: float) -> None:
         self.min_interval_s = min_interval_s
-        """After a change."""
+        """The interval after a change."""
         self.max_interval_s = max(min_interval_s, max_interval_s)
-        """While nothing changes."""
+        """The interval while nothing changes."""
         self._changed_s = time.monotonic()
 
     def record_change(self) -> None:

@@ -34,17 +34,17 @@ from console.watch.inspection.reboot import NO_TEST, RebootInspection
 from console.watch.polling.polling import Poller
 
 START_DELAY_S = 3.0
-"""The first screens come first."""
+"""The wait before the first test, so that the reads for the first screens come first."""
 LOOK_INTERVAL_S = 60.0
 BROKEN_PATH_INTERVAL_S = 300.0
 HIDDEN_FILES_INTERVAL_S = 600.0
 WATCHED_INTERVAL_S = 90.0
 WATCH_PERIOD_S = 900.0
-"""A screen may stay open for days, and must not fill the sudo log."""
+"""How long an operator counts as watching. A screen may stay open for days, and must not fill the sudo log."""
 RETRY_INTERVAL_S = 1800.0
 TEST_INTERVAL_S = 6 * 3600.0
 MAX_AGE_FOR_REBOOT_S = 300.0
-"""No look at files shows every change, such as a new restart policy of a container."""
+"""The oldest result that a reboot relies on. Files do not show every change, such as a new restart policy."""
 MAX_PARALLEL_NODES = 16
 
 
@@ -58,7 +58,7 @@ class _LastTest:
 
 
 class ReadinessTester:
-    """Has the latest report of each node."""
+    """Tests the readiness of the nodes when it is due, and keeps the latest report of each node."""
 
     def __init__(self, poller: Poller, get_layout: Callable[[], Layout], tasks: TaskOwner) -> None:
         self._poller = poller
@@ -69,7 +69,7 @@ class ReadinessTester:
         self._running: set[str] = set()
         self._slots = asyncio.Semaphore(MAX_PARALLEL_NODES)
         self._lock_by_machine: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
-        """The roles of a machine take turns, so that the tests do not slow its services."""
+        """A lock for each machine. Its roles take turns, so that the tests do not slow its services."""
         self._start_s: float | None = None
         self._access_asked_s = -math.inf
         self._nodes_up: list[str] = []
@@ -80,12 +80,15 @@ class ReadinessTester:
         return tuple(self._reports.values())
 
     def expire_results(self) -> None:
-        """After a change of the cluster file, which may name other hosts and services."""
+        """Make all tests due again.
+
+        This follows a change of the cluster file, which may name other hosts and services.
+        """
         self._last_tests.clear()
         self._access_asked_s = -math.inf
 
     def watch(self) -> None:
-        """An operator has begun to look at the results."""
+        """Note that an operator has begun to look at the results."""
         self._watched_until_s = time.monotonic() + WATCH_PERIOD_S
 
     async def test_all(self) -> None:
@@ -161,7 +164,10 @@ class ReadinessTester:
             self._running.discard(node.name)
 
     async def _has_changed(self, node: Node, last: _LastTest) -> bool:
-        """A start or a stop counts only after an incomplete result, and a missing answer is asked for again."""
+        """Whether a node needs a new test: its files have changed, or a part of the last test got no answer.
+
+        A start or a stop of its service counts only if the last result was incomplete.
+        """
         results = self._reports[node.name].results.values()
         if any(result.is_unanswered for result in results):
             return True
@@ -197,7 +203,7 @@ class ReadinessTester:
 
 
 def _keep_failures(before: RebootReport | None, report: RebootReport) -> RebootReport:
-    """A proved fault stays until its test can be repeated, with the time of that proof."""
+    """Return the new report, with the earlier failures whose test could not be repeated, and the time of those."""
     if before is None:
         return report
     unanswered = {name for name, result in report.results.items() if result.is_unanswered or result == NO_TEST}
@@ -207,7 +213,10 @@ def _keep_failures(before: RebootReport | None, report: RebootReport) -> RebootR
 
 
 def _list_nodes_up(snapshot: Snapshot) -> list[str]:
-    """If a member or a server has failed or returned, the last answers of the servers may be outdated."""
+    """Return the addresses of the members and servers that are up.
+
+    When this list changes, the servers' last answers about their paths to the database may be outdated.
+    """
     tiers = snapshot.replica_set.members, snapshot.app_servers
     return [part.address for tier in tiers for part in tier if part.health is Health.UP]
 

@@ -46,9 +46,9 @@ BACKOFF_FACTOR = 2.0
 BACKGROUND_BACKOFF_FACTOR = 3.0
 """While the state of a source does not change, it is read this many times less often."""
 HEALTH_BACKOFF_FACTOR = 2.5
-"""The same for the health check of a server that passes the check of a load balancer."""
+"""The same factor for the health check of a server that passes the check of a load balancer."""
 MAX_CHECKS_PER_S = 50.0
-"""Each health check takes up to 1 ms of CPU time."""
+"""The limit for the health checks of all servers together. Each takes up to 1 ms of CPU time."""
 CONFIG_POLL_INTERVAL_S = 30.0
 """How often it is checked whether the configuration of a load balancer can be written."""
 MAX_CONFIG_AGE_FOR_PLAN_S = 2.0
@@ -58,7 +58,10 @@ MAX_SPARE_POLL_INTERVAL_S = 30.0
 """How often a spare member is read."""
 
 BACKGROUND_READ_DELAY_S = 5.0
-"""Without a request: logins to hosts need more CPU time than everything else, and would delay the other tiers."""
+"""The wait before the first background read, unless one is requested.
+
+Logins to hosts need more CPU time than everything else, and would delay the other tiers.
+"""
 MIN_PAUSE_TO_INTERVAL_RATIO = 0.1
 RETRY_INTERVAL_S = 5.0
 RETRY_PERIOD_S = 60.0
@@ -68,7 +71,7 @@ READ_TIMEOUT_S = 30.0
 
 
 class PolledSource:
-    """One polled source: at an interval with jitter, and at once on request."""
+    """A source that is read at an interval with jitter, and at once on request."""
 
     def __init__(
         self,
@@ -82,13 +85,13 @@ class PolledSource:
     ) -> None:
         self.pace = pace
         self.background = background
-        """Neither a preflight nor a proof waits for it, and it is first read after BACKGROUND_READ_DELAY_S."""
+        """Whether no preflight or proof waits for it. Such a source is first read after BACKGROUND_READ_DELAY_S."""
         self.node = node
-        """The node of a service, a size or a spare, which are waited for only while an action changes that node."""
+        """The node whose service, size or spare member it reads. It is waited for only during a change of that node."""
         self.server = server
         """The application server of a health check."""
         self.phase: float | None = None
-        """Instead of a jitter: at which part of each interval it is read."""
+        """The point within each interval at which it is read, as a fraction; None if it is read with jitter."""
         self.last_read_s = float("-inf")
         """When the latest finished read began, by the monotonic clock."""
         self._read_duration_s = 0.0
@@ -97,7 +100,7 @@ class PolledSource:
         """The view that reports a failed read, without the reason."""
         self._retry_until_s = 0.0
         self._has_result = False
-        """The latest read did not fail."""
+        """Whether the latest read succeeded."""
         self._requested = False
         self._woken = asyncio.Event()
 
@@ -122,7 +125,10 @@ class PolledSource:
 
     @property
     def has_old_balancer_configuration(self) -> bool:
-        """Too old for a new plan: the operator may have edited the file just before."""
+        """Whether it reads a load balancer's configuration, and its last result is too old for a new plan.
+
+        The operator may have edited the file just before.
+        """
         is_old = time.monotonic() - self.last_read_s >= MAX_CONFIG_AGE_FOR_PLAN_S
         return is_old and self.extra_read is ExtraReads.BALANCER_FILES
 
@@ -138,7 +144,10 @@ class PolledSource:
 
     @property
     def interval_for_open_plan_s(self) -> float:
-        """Its usual interval, shortened only so far that no check finds its result too old. A failure may pass."""
+        """The interval while a plan stays open: the usual one, shortened so that no check finds the result too old.
+
+        After a failed read it is the shortest interval, because the failure may pass.
+        """
         if not self._has_result:
             return self.pace.min_interval_s
         max_age_s = MAX_SPARE_MEMBER_AGE_S if isinstance(self._unknown, SpareView) else MAX_OBSERVATION_AGE_S
@@ -213,7 +222,7 @@ class PolledSource:
 
 
 def _keep_code(reason: str, hidden: str) -> str:
-    """The next step depends on the code and the fix of a reason, also after its secrets were hidden."""
+    """Return the reason without its secrets, but with its code and its fix, on which the next step depends."""
     if not isinstance(reason, Reason):
         return hidden
     return Reason(hide_secrets(reason.problem), reason.code, fix=hide_secrets(reason.fix))
@@ -322,7 +331,7 @@ def _make_balancer_sources(plugins: PluginInstances, interval_s: float, *, read_
 
 
 def _make_node_sources(plugins: PluginInstances, layout: Layout, intervals: WatchTable) -> Iterator[PolledSource]:
-    """Spare members, hosts, services and sizes."""
+    """Yield the sources for spare members, hosts, services, installed files and sizes."""
     if supports(plugins.replica_set, LooksAtSpares):
         for node in plugins.replica_set.spares:
             # A command that reads the cluster once sets a long interval for the load balancers; it applies here too.

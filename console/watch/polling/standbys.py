@@ -18,10 +18,10 @@ from console.watch.polling.source import PolledSource
 from console.watch.polling.starvation import StallDetector
 
 INTERVAL_FACTOR = 15.0
-"""Times the interval of the probes: each read is a request and a command for each load balancer."""
+"""A multiple of the probes' interval. Each read is a request and a command for each load balancer."""
 ATTENTIVE_INTERVAL_FACTOR = 2.5
 MAX_ATTENTIVE_INTERVAL_S = 10.0
-"""While a change of a load balancer is planned or runs."""
+"""The longest interval while a change of a load balancer is planned or runs."""
 FIRST_READ_TIMEOUT_S = 6.0
 """The longest wait for the virtual addresses, which decide which load balancers are compared."""
 
@@ -53,7 +53,10 @@ class StandbySource(PolledSource):
         return "the standbys"
 
     def get_interval_s(self, *, is_needed_by_plan: bool) -> float:
-        """A fault, or a load balancer that could not be tested, is read more often too, to notice its repair soon."""
+        """Return the time until the next test.
+
+        It is shorter for a plan, and after a fault or an untested load balancer, so that a repair is noticed soon.
+        """
         if is_needed_by_plan:
             return min(self.pace.min_interval_s, MAX_ATTENTIVE_INTERVAL_S)
         is_in_doubt = self.prober.faulty_nodes or self._is_incomplete

@@ -22,19 +22,19 @@ TICK_INTERVAL_S = 1.0
 MIN_SUSPENSION_S = 3.0
 STARVATION_CPU_WAIT_FRACTION = 0.5
 STARVED_WAIT_TO_RUN_RATIO = 10
-"""It is starved if it waits for a CPU for this share of a tick, and this many times as long as it runs."""
+"""The console is starved if it waits for a CPU for this share of a tick, and this many times as long as it runs."""
 STARVED_NOTICE_DURATION_S = 10.0
 SUSPENDED_NOTICE_DURATION_S = 3.0
-"""How long each state lasts: until the reads that it disturbed have been repeated."""
+"""How long the console counts as starved or suspended: until the reads that this disturbed have been repeated."""
 LIMITED_NOTICE_DURATION_S = 60.0
-"""Longer, because only a few of the short stops fall into a timed computation."""
+"""How long it counts as starved after short stops. This is longer, because only a few of them are noticed."""
 MAX_LOST_TIME_FRACTION = 1 / 3
 """A timeout says nothing about a server if this console could not run for more of the time, such as 1 s of 3 s."""
 LOST_TIME_SAMPLE_COUNT = 30
 
 
 class StallDetector:
-    """Finds out why ticks are late."""
+    """Detects that this console was suspended or lacked CPU time, from the delays of its regular ticks."""
 
     def __init__(self) -> None:
         self._last = _read_clocks()
@@ -43,19 +43,22 @@ class StallDetector:
         self._suspended_until_s = 0.0
         self._gap_s = 0.0
         self._paused_until_s = 0.0
-        """A pushed timeout does not say when its request began, so a pause explains those just after it."""
+        """Until when a pause explains timeouts. A timeout that a plugin pushes does not say when its request began."""
         self._waits: deque[float] = deque(maxlen=CPU_WAIT_SAMPLE_COUNT)
         self._ticked_s = math.inf
         self._late_s = 0.0
         """The total delay of all ticks."""
         self._lost_times: deque[tuple[float, float, float]] = deque(maxlen=LOST_TIME_SAMPLE_COUNT)
-        """Seconds of the monotonic clock, with the totals of waits for a CPU and of delays."""
+        """Samples of the monotonic clock, each with the total wait for a CPU and the total delay until then."""
         self._computations: deque[tuple[float, float]] = deque(maxlen=LOST_TIME_SAMPLE_COUNT)
-        """For how many seconds each was stopped, and used a CPU."""
+        """For each timed computation, the seconds for which it was stopped, and those for which it used a CPU."""
 
     @contextmanager
     def time_computation(self) -> Iterator[None]:
-        """For work without input or output. It reveals short stops, as by `cpulimit`, which Linux counts as no wait."""
+        """Time a block that has no input or output, to detect short stops of this process.
+
+        Linux does not count such stops, as by `cpulimit`, as waits for a CPU.
+        """
         before = _read_clocks()
         yield
         after = _read_clocks()
@@ -67,17 +70,17 @@ class StallDetector:
             self._limited_until_s = after[0] + LIMITED_NOTICE_DURATION_S
 
     def start_counting_waits(self) -> None:
-        """Waits for a CPU before the first call are those of the start, and do not count."""
+        """Begin to count the waits for a CPU. Those before the first call belong to the start, and do not count."""
         if not self._waits:
             self._waits.append(_read_cpu_wait_s())
             self._lost_times.append((time.monotonic(), self._waits[0], self._late_s))
 
     def is_overloaded(self) -> bool:
-        """Whether it has recently waited too long for a CPU."""
+        """Whether this console has recently waited too long for a CPU."""
         return bool(self._waits) and _read_cpu_wait_s() - self._waits[0] > MAX_CPU_WAIT_S
 
     def explains_timeout(self, start_s: float) -> bool:
-        """Whether it did not run on time during a request that began then; if so, it counts as starved."""
+        """Whether this console did not run on time during a request that began then; if so, it counts as starved."""
         state = self.tick()
         if state.suspended_s:
             return True

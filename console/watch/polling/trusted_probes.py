@@ -17,17 +17,20 @@ from console.watch.instances.prober import Prober
 FOLDER = "trusted-probes"
 MAX_FILE_BYTES = 2**20
 TRUST_SETTINGS = ("url", "host", "ca_file")
-"""With another value for one of them, a table is a new probe."""
+"""The settings that identify a probe. With another value for one of them, a table is a new probe."""
 
 
 class _ProbeFile(msgspec.Struct):
     version: Literal[1]
     probes: set[str]
-    """Hashes, because a URL may contain a token."""
+    """The hashes of the probes. Their settings are not stored, because a URL may contain a token."""
 
 
 class TrustedProbes:
-    """Those of one cluster, in the state directory. If its file cannot be written, they last for this console."""
+    """The probes of one cluster that have verified their site, stored in the state directory.
+
+    If the file cannot be written, only this console remembers them.
+    """
 
     def __init__(self, state_dir: Path, cluster: str) -> None:
         self._path = state_dir / FOLDER / f"{_make_hash(cluster)}.json"
@@ -42,7 +45,7 @@ class TrustedProbes:
             prober.has_trusted_site |= key in self._trusted
 
     def remember(self) -> None:
-        """Store those that have verified their site for the first time."""
+        """Store the probes that have verified their site for the first time."""
         trusted = {key for key, prober in self._prober_by_hash.items() if prober.has_trusted_site}
         if trusted <= self._trusted:
             return
