@@ -24,7 +24,7 @@ def can_catch_up(snapshot: Snapshot, name: str, absence_s: float) -> bool:
 
 
 def check_absent_members(before: Snapshot, after: Snapshot, absence_s: float) -> dict[str, Criterion]:
-    """Whether each member that goes down can catch up afterwards; empty if they do not come back."""
+    """Return the oplog check of each member that a change stops; none if the time of the absence is not known."""
     if not absence_s:
         return {}
     down = {member.name for member in after.replica_set.members if not member.up}
@@ -45,5 +45,5 @@ def _find_others_window_s(snapshot: Snapshot, name: str) -> float | None:
 
 
 def _format_window(seconds: float) -> str:
-    """Exact enough that two similar times look different."""
+    """Format a duration exactly enough that two similar times look different."""
     return format_duration(round(seconds)) if seconds < 3600 else format_rounded_duration(seconds)

@@ -27,21 +27,23 @@ class PeakLoad(Immutable, kw_only=True, tag="Burden"):
 
     server: str = ""
     traffic_share: float = field(name="share", default=0.0)
-    """By weight, in the pool where its share is largest."""
+    """Its share of the traffic by weight, in the pool where that share is largest."""
     requests_per_s: float | None = field(name="requests_s", default=None)
-    """None while no peak is known."""
+    """The requests that it would get; None while no peak is known."""
     session_limit_usage: float | None = field(name="of_limit", default=None)
     """The highest ratio of a server's sessions to its session limit; None without a limit or a peak."""
     sessions: int | None = None
     """The peak of the backend that has this ratio."""
     tolerated_losses: int | None = None
-    """Servers that may be lost before the peak exceeds a limit; None if their limits do not decide that."""
+    """How many servers may be lost before the peak exceeds a limit; None if their limits do not decide that."""
     ratio_to_observed_peak: float | None = field(name="of_seen", default=None)
-    """Requests, as a part of the highest load seen on one server."""
+    """Its requests, as a fraction of the highest load seen on one server."""
 
     @property
     def is_overloaded(self) -> bool:
-        """More sessions than the load balancers' limit for one server: the rest would queue."""
+        """Whether a server would get more sessions than its limit on the load balancers, so that
+        the rest would queue.
+        """
         return self.session_limit_usage is not None and self.session_limit_usage > 1.0
 
 
@@ -50,7 +52,7 @@ class _BackendDemand(Immutable, kw_only=True):
 
     sessions: int
     weights: tuple[int, ...]
-    """Of all these servers, the largest first."""
+    """The weights of all these servers, the largest first."""
     limits: frozenset[tuple[int, int]]
     """The weight and the limit of each server that has a limit."""
 
@@ -61,12 +63,15 @@ class _BackendDemand(Immutable, kw_only=True):
 
     @property
     def tolerated_losses(self) -> int | None:
-        """None if the last server could carry the peak alone."""
+        """How many servers may be lost before the peak exceeds a limit; None if the last one could carry it alone."""
         counts = (self._count_losses_until_full(weight, limit) for weight, limit in self.limits)
         return min((count for count in counts if count is not None), default=None)
 
     def _count_losses_until_full(self, weight: int, limit: int) -> int | None:
-        """For one server. Its share grows fastest if the others are lost in the order of their weights."""
+        """Return how many others may be lost before one server exceeds its limit; None if it never would.
+
+        Its share grows fastest if the others are lost in the order of their weights.
+        """
         if self.sessions <= limit:
             return None
         others = list(self.weights)
@@ -108,7 +113,7 @@ def count_losses_within_limits(snapshot: Snapshot) -> int | None:
 
 
 def limit_by_load(spare_count: int, losses_within_limits: int | None) -> int:
-    """The smaller of the two: a loss is not tolerated if the servers that are left have no room for the peak."""
+    """Return the number of spare servers, reduced to the losses after which the others have room for the peak."""
     return spare_count if losses_within_limits is None else min(spare_count, losses_within_limits)
 
 
@@ -142,7 +147,7 @@ def _find_peaks(snapshot: Snapshot) -> Mapping[BackendKey, int]:
 
 
 def _find_demands(snapshot: Snapshot) -> dict[BackendKey, _BackendDemand]:
-    """Those of the backends with a known peak and a limit."""
+    """Return the demand of each backend that has a known peak and a limit."""
     demands = {}
     for key, sessions, servers in _list_weights_and_limits(snapshot):
         if limits := frozenset((weight, limit) for weight, limit in servers if limit):
@@ -152,7 +157,10 @@ def _find_demands(snapshot: Snapshot) -> dict[BackendKey, _BackendDemand]:
 
 
 def _list_weights_and_limits(snapshot: Snapshot) -> Iterator[tuple[BackendKey, int, list[tuple[int, int | None]]]]:
-    """Each backend with its peak. A recorded peak is that of all backends together, and is compared with all limits."""
+    """Yield each backend with its peak, and the weight and the limit of each of its active servers.
+
+    A recorded peak is that of all backends together, so it is compared with the sum of a server's limits.
+    """
     load = snapshot.load
     peaks = _find_peaks(snapshot)
     for key, entries in group_by_backend(snapshot).items():
@@ -183,6 +191,6 @@ def _list_active(snapshot: Snapshot, key: BackendKey, entries: Sequence[ServerEn
 
 
 def sum_session_limits(server: AppServer) -> int | None:
-    """None if any entry has no limit."""
+    """Return the sum of a server's session limits in all pools, or None if any entry has no limit."""
     limits = [entry.limit for entry in server.entries if entry.known]
     return sum(limit for limit in limits if limit) if limits and all(limits) else None

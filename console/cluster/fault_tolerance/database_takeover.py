@@ -33,7 +33,7 @@ def list_next_primaries(replica_set: ReplicaSet, lost: Set[str]) -> list[Member]
 
 
 def find_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> dict[str, list[str]]:
-    """The servers that would lose the database with these nodes, by what completes a sentence about them."""
+    """Return the servers that would lose the database if these nodes were lost, by the description of their fault."""
     replica_set = snapshot.replica_set
     lost_count = sum(member.name in lost for member in replica_set.members)
     answers = [access for access in _list_weak_servers(snapshot, lost_count) if access.server not in lost]
@@ -53,7 +53,10 @@ def count_followed_losses(snapshot: Snapshot, units: Sequence[Set[str]], limit: 
 
 
 def _list_weak_servers(snapshot: Snapshot, lost_count: int) -> list[DatabaseAccess]:
-    """Those that the loss of so many members could affect. This runs for each snapshot, and usually finds none."""
+    """Return the database access of the servers that the loss of so many members could affect.
+
+    This runs for each snapshot, and usually finds none.
+    """
 
     def is_weak(access: DatabaseAccess) -> bool:
         has_few_members = any(string.is_direct or 0 < len(string.addresses) <= lost_count for string in access.strings)

@@ -27,7 +27,7 @@ def describe_servers(after: Redundancy) -> str:
 
 
 def describe_overload(peak: PeakLoad) -> str:
-    """Empty if the peak fits."""
+    """Return the clause that says that the peak does not fit, or an empty text if it fits."""
     if not peak.is_overloaded:
         return ""
     return f"the peak of {pluralize(peak.sessions or 0, 'session')} does not fit, so requests would wait or fail"

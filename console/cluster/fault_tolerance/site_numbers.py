@@ -23,11 +23,11 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
     non_backup_server_count: int = field(name="app_servers")
     """Regular application servers in that backend, serving or not."""
     weakest_backend: str = field(default="", name="backend")
-    """Its name, where the backends have different servers."""
+    """The name of that backend; empty if all backends have the same servers."""
     backup_server_count: int = field(default=0, name="backups")
     """Backups that could take over when no regular server is usable."""
     are_servers_known: bool = field(name="servers_known", default=True)
-    """False if no load balancer could be read."""
+    """Whether the servers are known, which they are not if no load balancer could be read."""
 
     @property
     def spare_server_count(self) -> int:

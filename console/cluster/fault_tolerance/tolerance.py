@@ -33,12 +33,12 @@ Unit = frozenset[str]
 
 
 class Losses(Immutable, kw_only=True):
-    """What can fail, for one count."""
+    """The nodes that can fail, and which of them fail together, for one number of "can lose"."""
 
     role: str
     """The role whose nodes can fail, or `machine` for all of them."""
     shared_units: Sequence[Unit] = ()
-    """Every other node that can fail does so alone."""
+    """The groups of nodes that fail together. Every other node that can fail does so alone."""
     possible_units: Sequence[Unit] = ()
     """Nodes that may fail together, because their hosts have never answered."""
 
@@ -76,7 +76,7 @@ def measure_fault_tolerance(snapshot: Snapshot) -> FaultTolerance:
 
 
 def count_tolerated_losses(site: Site, role: str) -> int:
-    """The count for one role, or for `machine`. A tier that these losses do not touch sets no limit."""
+    """Return how many nodes of one role, or machines, may be lost. A tier that they do not touch sets no limit."""
     losses = _describe_losses(site.snapshot.nodes, role)
     untested = dict.fromkeys(list_untested_servers(site.snapshot), State.DOWN)
     worlds = [{**world, **untested} for world in list_worst_worlds(site)]
@@ -95,7 +95,10 @@ def would_address_move(snapshot: Snapshot, address: str) -> bool:
 
 
 def _list_request_limits(site: Site, world: World, losses: Losses) -> Iterator[int]:
-    """Each choice of lost load balancers is tried. Each backend behind the remaining ones then needs one server."""
+    """Yield the limits that the path of the requests sets for the number of losses.
+
+    Each choice of lost load balancers is tried. Each backend behind the remaining ones then needs one server.
+    """
     units = losses.list_units("balancer", () if site.snapshot.unmanaged_balancer else site.balancers)
     has_servers = losses.includes("app") or any(unit & site.servers.keys() for unit in losses.shared_units)
     if not (units or has_servers) or not (site.balancers or site.server_groups):
@@ -124,7 +127,10 @@ def _list_request_limits(site: Site, world: World, losses: Losses) -> Iterator[i
 
 
 def _count_losses_until_empty(pool: Pool, losses: Losses) -> int | None:
-    """None if these losses leave it a server. Backups do not count, because they are no capacity."""
+    """Return how many losses leave a pool without a server, or None if these losses always leave it one.
+
+    Backups do not count, because they are no capacity.
+    """
     single = pool.working.difference(*losses.shared_units) if losses.shared_units else pool.working
     if single and not losses.includes("app"):
         return None

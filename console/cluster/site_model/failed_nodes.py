@@ -29,19 +29,19 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.outcomes import add_up
 
 MIN_FAILED_REQUESTS = 8
-"""Fewer failures in a row may be those of one client, who repeats a request that always fails."""
+"""The failures in a row that prove a fault. Fewer may be those of one client, who repeats a failing request."""
 MIN_FAILED_REQUESTS_WITH_PROBE = 3
-"""A probe that fails too is another client. Fewer are common on a server that answers half of its requests."""
+"""The same number if a probe fails too, which is another client. Fewer are common if half of the requests fail."""
 
 
 def may_have_clients(entry: PoolMember, admin: Admin) -> bool:
-    """Whether it may have clients; only maintenance also moves the sticky clients of a draining server."""
+    """Whether an entry may have clients that the state `admin` would move. Only maintenance moves sticky ones."""
     pinned = entry.sticky and entry.admin is not Admin.MAINT and entry.check is not Health.DOWN
     return entry.serving or (admin is Admin.MAINT and pinned)
 
 
 def may_answer_clients(snapshot: Snapshot, server: AppServer, entry: PoolMember) -> bool:
-    """False only if the load balancer is seen to send it no clients, or if all of them fail."""
+    """Whether a server may answer clients: true unless this entry is seen to get none, or to fail all of them."""
     return not entry.known or (
         may_have_clients(entry, Admin.MAINT) and not fails_every_request(snapshot, server, entry)
     )
@@ -52,7 +52,7 @@ def is_server_useless(snapshot: Snapshot, server: AppServer) -> bool:
 
 
 def fails_every_request(snapshot: Snapshot, server: AppServer, entry: PoolMember) -> bool:
-    """The load balancers see a fault at this address of the server, and count no success there.
+    """Whether the load balancers see a fault at this address of the server, and count no success there.
 
     Requests that only wait may still succeed, unless the server fails its own health check too. While its
     program still answers, a second without a success may be chance, so the whole window counts.
@@ -71,7 +71,7 @@ def fails_every_request(snapshot: Snapshot, server: AppServer, entry: PoolMember
 
 
 def answers_only_errors(snapshot: Snapshot, server: AppServer, address: str) -> bool:
-    """The server itself sends the errors at this address, so every load balancer would get them."""
+    """Whether the server itself answers only with errors at this address, so that every load balancer gets them."""
     faults, total = _observe_address(server, address)
     return Fault.ERRORS in faults and _has_only_failures(snapshot, total, total.failed - total.broken)
 
@@ -83,14 +83,20 @@ def _observe_address(server: AppServer, address: str) -> tuple[set[Fault], Traff
 
 
 def _has_only_failures(snapshot: Snapshot, traffic: Traffic, failure_count: int) -> bool:
-    """A 4xx answer is no success: the web server in front of a broken application still sends it to scanners."""
+    """Whether enough requests have failed, and none has succeeded.
+
+    A 4xx answer is no success: the web server in front of a broken application still sends it to scanners.
+    """
     does_probe_agree = any(probe.failure is ProbeFailure.ERROR for probe in snapshot.probes)
     needed_count = MIN_FAILED_REQUESTS_WITH_PROBE if does_probe_agree else MIN_FAILED_REQUESTS
     return failure_count >= needed_count and not (traffic.served or traffic.redirected)
 
 
 def _fails_health_check(server: AppServer, traffic: Traffic) -> bool:
-    """Silence or a closed port may concern only this console, if the server answers all requests of its clients."""
+    """Whether a server fails its own health check in a way that concerns its clients too.
+
+    Silence or a closed port may concern only this console, if the server answers all requests of its clients.
+    """
     if not is_health_check_unanswered(server):
         return server.health is Health.DOWN
     has_missing_answers = traffic.broken or traffic.retried or traffic.waiting or traffic.delayed
@@ -123,7 +129,10 @@ def is_member_lost(snapshot: Snapshot, member: Member) -> bool:
 
 
 def may_be_recovering(name: str, snapshot: Snapshot) -> bool:
-    """A member whose service runs while its port is closed. After a restart, its recovery would begin again."""
+    """Whether this is a member whose service runs while its port is closed.
+
+    A restart would begin its recovery again.
+    """
     member = snapshot.find_member(name)
     node = snapshot.find_node(name)
     if member is None or node is None:
@@ -146,7 +155,10 @@ def is_balancer_useless(snapshot: Snapshot, balancer: Balancer) -> bool:
 
 
 def _is_rejected_by_clients(snapshot: Snapshot, balancer: Balancer) -> bool:
-    """As with a wrong certificate. Old connections would still work, so its counters must show that there are none."""
+    """Whether every client fails on this load balancer, as with a wrong certificate.
+
+    Old connections would still work, so its counters must show that there are none.
+    """
     host = balancer.failover
     backends = balancer.facts.backends
     if not (host and host.held_addresses and find_client_fault(snapshot, host) and backends):

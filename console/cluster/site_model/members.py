@@ -20,7 +20,10 @@ def elect(observed: ReplicaSet, states: World) -> Quorum:
 
 
 def _put_into_state(member: Member, state: State | None, observed: ReplicaSet) -> Member:
-    """Without a Primary, no lag can be measured, and none keeps a member from being elected."""
+    """Return the member as it would be in this state.
+
+    Without a Primary, no lag can be measured, so none keeps a member from being elected.
+    """
     if state not in (State.WORKS, State.FAILING):
         return member
     if member.health is not Health.UP:

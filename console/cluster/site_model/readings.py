@@ -47,7 +47,10 @@ from console.cluster.snapshot.services import is_service_stopped
 MIN_TESTING_TIME_S = 20.0
 """After this time, a console knows as much about a quiet server as one that has always been open."""
 MIN_SUSPECT_ERROR_RATIO = 0.1
-"""Of all requests since the start of the load balancer. Fewer errors are usually those of a short fault long ago."""
+"""The share of all requests since the start of the load balancer that makes a server's errors suspect.
+
+Fewer errors are usually those of a short fault long ago.
+"""
 
 
 class State(Enum):
@@ -71,13 +74,13 @@ class Reading(Immutable):
     """What is known about one node."""
 
     possible_states: tuple[State, ...]
-    """The likeliest first; exactly one, unless the node is unknown."""
+    """The states that it may have, the likeliest first; exactly one, unless the node is unknown."""
     is_lost: bool = False
-    """It is proved to be of no use to any client now. For a server, each of its routes says that."""
+    """Whether it is proved to be of no use to any client now. For a server, each of its routes says that."""
     is_waiting: bool = False
-    """It needs no repair: a member that is starting, or a server that may only lack the database."""
+    """Whether it needs no repair: a member that is starting, or a server that may only lack the database."""
     is_silent: bool = False
-    """It gives this console no answer in time."""
+    """Whether it gives this console no answer in time."""
 
     @property
     def state(self) -> State:
@@ -181,7 +184,7 @@ def _has_just_returned(entry: PoolMember) -> bool:
 
 
 def _find_suspect_servers(pool: Sequence[ServerEntry]) -> set[str]:
-    """Those with far more errors than the best of their peers. A success since then explains old errors."""
+    """Return the servers with far more errors than the best of their peers, and without a recent success."""
     usual_errors = min((entry.errors or 0 for _, entry in pool if entry.serving), default=0)
     fewest = 2 * usual_errors + MIN_FAILED_REQUESTS
     return {
@@ -273,7 +276,10 @@ def _has_own_client_fault(snapshot: Snapshot, host: FailoverStatus) -> bool:
 
 
 def _guess_balancer(snapshot: Snapshot, balancer: Balancer) -> Reading:
-    """The states of one that cannot be read. It may hang with its virtual address, unless its whole host is silent."""
+    """Return the possible states of a load balancer that cannot be read.
+
+    It may hang with its virtual address, unless its whole host is silent.
+    """
     host = balancer.failover
     faults: tuple[State, ...] = (State.DOWN,)
     if host and host.is_known:

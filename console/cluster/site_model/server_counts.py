@@ -14,11 +14,11 @@ class ServerCounts(Immutable, kw_only=True):
 
     working_count: int
     regular_count: int
-    """Those that are no backups, whether or not they work."""
+    """The number of servers that are no backups, whether or not they work."""
     weakest_backend: str
-    """Its name; empty if all backends have the same servers."""
+    """The name of that backend; empty if all backends have the same servers."""
     heaviest_server: str
-    """The working one with the most weight, whose loss matters most; empty if none works."""
+    """The working server with the most weight, whose loss matters most; empty if none works."""
     weight_fraction: float
     """The share of the configured weight that works, in the backend that has least."""
     backup_count: int
