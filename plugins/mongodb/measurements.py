@@ -36,7 +36,7 @@ NEWEST_FIRST = -1
 FIRST_ROLLBACK_ID = 1
 MAX_COMMIT_POINT_STALL = timedelta(seconds=2.5)
 MAX_PAUSE_OF_WAITING_CLIENTS = timedelta(seconds=60)
-"""Clients give up and try again, so not every read finds one that waits."""
+"""How long clients still count as waiting. They give up and try again, so not every read finds one that waits."""
 EXCLUDED_STATUS_SECTIONS = dict.fromkeys(
     ("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0
 )
@@ -45,7 +45,7 @@ FREQUENT_SECTIONS = ("connections", "security", "defaultRWConcern", "$clusterTim
 INDEX_BUILDS_SUBJECT = "index builds"
 
 MEASUREMENTS: list[Measurement] = []
-"""In the order in which they are taken: those that a locked member may not answer come last."""
+"""All measurements, in the order in which they are taken: those that a locked member may not answer come last."""
 
 
 def register_measurement(
@@ -70,7 +70,10 @@ def _get_optime(status: Document, name: str) -> object:
 
 
 def _may_be_locked(results: MeasurementResults) -> bool:
-    """A member that applies writes is not locked, and the lock of a secondary matters once it is behind."""
+    """Whether a member may have a backup lock that matters.
+
+    A member that applies writes is not locked, and the lock of a secondary matters once it is behind.
+    """
     if results.member.backup_lock:
         return True
     if _get_optime(results.status, "appliedOpTime") != _get_optime(results.previous_status, "appliedOpTime"):
@@ -82,7 +85,10 @@ def _may_be_locked(results: MeasurementResults) -> bool:
 
 @register_measurement("backup lock", max_age_s=0.0, is_urgent=_may_be_locked)
 async def read_backup_lock(client: Client, results: MeasurementResults) -> None:
-    """Each answer to currentOp reports the lock. With `$ownOps` the command needs no privilege."""
+    """Read whether the member has a backup lock.
+
+    Each answer to currentOp reports the lock. With `$ownOps` the command needs no privilege.
+    """
     is_refused = any(missing.subject == INDEX_BUILDS_SUBJECT for missing in results.member.missing_privileges)
     if results.member.index_builds is not None and not is_refused:  # then one command reads both
         try:
@@ -98,7 +104,7 @@ async def read_backup_lock(client: Client, results: MeasurementResults) -> None:
 
 @register_measurement("cache size")
 async def read_server_status(client: Client, results: MeasurementResults) -> None:
-    """The large answer, parts of which later measurements use."""
+    """Read the whole serverStatus, parts of which later measurements use."""
     status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, "metrics": EXCLUDED_METRICS})
     results.server_status = status
     results.update(
@@ -116,7 +122,10 @@ def _are_limits_urgent(results: MeasurementResults) -> bool:
 
 @register_measurement("connections and certificate", max_age_s=1.0, is_urgent=_are_limits_urgent)
 async def read_connections_and_writes(client: Client, results: MeasurementResults) -> None:
-    """What keeps new clients out, and what becomes of writes. Other sections (100 kB) can only be left out by name."""
+    """Read what keeps new clients out, and what becomes of writes.
+
+    The other sections of serverStatus (100 kB) can only be left out by name.
+    """
     sections = (name for name, value in results.server_status.items() if isinstance(value, dict))
     unwanted = {name: 0 for name in (*sections, *EXCLUDED_STATUS_SECTIONS) if name not in FREQUENT_SECTIONS}
     metrics = dict.fromkeys(results.server_status.get("metrics", ()), False) | EXCLUDED_METRICS
@@ -141,7 +150,7 @@ async def read_connections_and_writes(client: Client, results: MeasurementResult
 
 @register_measurement("waiting writes", max_age_s=0.0, is_urgent=may_writes_wait, urgent_interval_s=0.0)
 async def read_waiting_writes(client: Client, results: MeasurementResults) -> None:
-    """While writes may wait, the counters are read with every status."""
+    """Read the counters of writes with every status, while writes may wait."""
     if may_writes_wait(results) and results.previous.get("counted at") != results.status["date"]:
         await read_connections_and_writes(client, results)
 
@@ -162,7 +171,7 @@ def _find_commit_point(results: MeasurementResults) -> tuple[Timestamp, datetime
     "commit point", max_age_s=0.0, is_urgent=lambda results: is_writable(results.hello), urgent_interval_s=0.0
 )
 async def read_commit_point(client: Client, results: MeasurementResults) -> None:
-    """How long the oldest write has waited for other members, by the Primary's clock and within its term."""
+    """Measure how long the oldest write has waited for other members, by the Primary's clock and within its term."""
     status = results.status
     term_start = status.get("electionCandidateMetrics", {}).get("newTermStartDate")
     if not is_writable(results.hello) or term_start is None:
@@ -203,7 +212,7 @@ def _is_or_was_replication_behind(results: MeasurementResults) -> bool:
 
 @register_measurement("waiting clients", max_age_s=0.0, is_urgent=_is_or_was_replication_behind, urgent_interval_s=0.0)
 async def read_waits_for_majority(client: Client, results: MeasurementResults) -> None:
-    """What waits while the commit point is behind: the writes of clients, and the next reconfiguration."""
+    """Read what waits while the commit point is behind: the writes of clients, and the next reconfiguration."""
     if not _is_replication_behind(results):
         results.previous.pop("clients waited at", None)
         results.replica_set = replace(results.replica_set, are_clients_waiting=False, is_config_uncommitted=False)
@@ -220,13 +229,13 @@ async def read_waits_for_majority(client: Client, results: MeasurementResults) -
 
 @register_measurement(INDEX_BUILDS_SUBJECT, max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
 async def read_index_builds(client: Client, results: MeasurementResults) -> None:
-    """Builds are operations of the server itself, so listing them needs the privilege inprog."""
+    """Read the index builds. They are operations of the server itself, so listing them needs the privilege inprog."""
     if results.previous.get("operations read at") != results.status["date"]:
         await _read_operations(client, results)
 
 
 async def _read_operations(client: Client, results: MeasurementResults) -> None:
-    """The index builds and the backup lock."""
+    """Read the index builds and the backup lock with one command."""
     query = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
     answer = await client.admin.command({"currentOp": 1, **query})
     collections = {str(operation["ns"]) for operation in answer["inprog"] if operation.get("ns")}
@@ -241,7 +250,7 @@ def _is_syncing(results: MeasurementResults) -> bool:
 
 @register_measurement("index builds of an initial sync", is_urgent=_is_syncing, urgent_interval_s=0.0)
 async def read_index_work(client: Client, results: MeasurementResults) -> None:
-    """Its status stays the same while it builds the indexes of a collection."""
+    """Read the progress of the index builds of an initial sync, during which the member's status stays the same."""
     results.index_work_count = None
     if _is_syncing(results):
         answer = await client.admin.command({"currentOp": 1, **INDEX_BUILD_QUERY})
@@ -250,7 +259,10 @@ async def read_index_work(client: Client, results: MeasurementResults) -> None:
 
 @register_measurement("details of rollbacks")
 async def read_rollback(client: Client, results: MeasurementResults) -> None:
-    """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
+    """Read whether and when the member has rolled back writes.
+
+    The rollback ID also rises after a crash, so the evidence is the last change of state, and the log.
+    """
     status = results.server_status
     previous = results.previous
     before = previous.get("rbid")
@@ -270,14 +282,14 @@ async def read_rollback(client: Client, results: MeasurementResults) -> None:
 
 @register_measurement("feature compatibility version", depends_on_term=False)
 async def read_compatibility_version(client: Client, results: MeasurementResults) -> None:
-    """The version whose data format the member writes."""
+    """Read the version whose data format the member writes."""
     answer = await client.admin.command({"getParameter": 1, "featureCompatibilityVersion": 1})
     results.update(compatibility=str(answer["featureCompatibilityVersion"]["version"]))
 
 
 @register_measurement("oplog window", depends_on_term=False)
 async def read_oplog_window(client: Client, results: MeasurementResults) -> None:
-    """The time that the oplog covers now, and once it is full."""
+    """Read the time that the oplog covers now, and estimate it for a full one."""
     local = client["local"]
     first = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", OLDEST_FIRST)])
     last = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", NEWEST_FIRST)])
@@ -293,7 +305,7 @@ async def read_oplog_window(client: Client, results: MeasurementResults) -> None
 
 @register_measurement("data size and disk", depends_on_term=False)
 async def read_storage_usage(client: Client, results: MeasurementResults) -> None:
-    """The size of the replicated databases, and the fullest file system that holds one of them."""
+    """Read the size of the replicated databases, and the fullest file system that holds one of them."""
     if _is_syncing(results):  # dbStats would wait for each index build
         return
     listed = await client.admin.command("listDatabases", nameOnly=True)
@@ -306,7 +318,10 @@ async def read_storage_usage(client: Client, results: MeasurementResults) -> Non
 
 
 def _compute_copy_size(stats: Sequence[Document], results: MeasurementResults) -> CopySize:
-    """Files lack the writes since the last checkpoint, and may have unused space that a copy will not have."""
+    """Estimate the size of a copy of this member's data.
+
+    Files lack the writes since the last checkpoint, and may have unused space that a copy will not have.
+    """
     cache = results.server_status.get("wiredTiger", {}).get("cache", {})
 
     def add_up(name: str) -> int:

@@ -67,7 +67,7 @@ BACKOFF_FACTOR = 2.0
 
 
 class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
-    """The newest observation of one member; calls `publish` whenever it changes."""
+    """Keeps the newest observation of one member, and calls `publish` whenever it changes."""
 
     def __init__(
         self,
@@ -85,7 +85,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self.allowed_changes: AllowedChanges | None = None
         """The changes that the operator's user may make; ignored for a member without access control."""
         self.all_watches: Collection[MemberWatcher] = ()
-        """Including this one."""
+        """The watchers of all members, including this one."""
         self.interruption_count = 0
         """How often it has answered again after a lost connection, as after a restart."""
         self._has_lost_connection = False
@@ -94,7 +94,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._tunnel = get_tunnel(options)
         self._calls = TaskOwner()
         self._turns = ConnectionTurns(1)
-        """For a few commands each, so that nobody waits for a complete read."""
+        """Turns on the connection, each for a few commands, so that nobody waits for a complete read."""
         self._read_turns = ConnectionTurns(1)
         self._refresh_count = 0
         """How many callers wait for `refresh`."""
@@ -111,7 +111,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._status_error = ""
         """Why it answers hello but not replSetGetStatus."""
         self._was_read = False
-        """The first read has an answer."""
+        """Whether the first read has ended."""
         self._first_read: asyncio.Task[MemberView] | None = None
         """The first read, which everyone who asks meanwhile waits for."""
         self._closing_since_s: float | None = None
@@ -124,7 +124,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     @property
     def last_answered_as_primary(self) -> bool:
-        """Only then can its view, which takes much longer to make, be that of a Primary."""
+        """Whether its last hello was that of a Primary. This is much faster to ask than its view."""
         return is_writable(self._hello or {})
 
     @property
@@ -150,18 +150,25 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     @property
     def _may_be_primary_of_other_set(self) -> bool:
-        """A second Primary counts only when its replica set ID is read, because each set has its own terms."""
+        """Whether it answers as a second Primary whose replica set ID is not read yet.
+
+        A second Primary counts only when its replica set ID is read, because each set has its own terms.
+        """
         if self.set_id or not self.last_answered_as_primary:
             return False
         return any(watch.set_id and watch.primary_term is not None for watch in self.all_watches)
 
     def _publish_members_of_other_sets(self) -> None:
-        """The answer of this member can show that an earlier observation of another one was wrong."""
+        """Publish the members that may belong to another replica set.
+
+        The answer of this member can show that an earlier observation of another one was wrong.
+        """
         for watch in self.all_watches:
             if watch.set_id != self.set_id and (watch.is_in_other_replica_set or watch._may_be_primary_of_other_set):
                 self._publish(watch.view)
 
     def _rank_set(self) -> tuple[int, int]:
+        """Return how many processes answer for this member's replica set, and the size of its configuration."""
         processes = {get_process_id(watch._hello or {}) for watch in self.all_watches if watch.set_id == self.set_id}
         return len(processes), len((self._config or {}).get("members", ()))
 
@@ -232,7 +239,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return view
 
     def _find_clock_of_writes(self) -> TimedStatus | None:
-        """Writes have the time of the Primary that made them; any clock will do if all agree."""
+        """Return a status with the clock of the newest committed write, or None if that clock is unknown.
+
+        Writes have the time of the Primary that made them; any clock will do if all agree.
+        """
         term = (self._status or {}).get("optimes", {}).get("lastCommittedOpTime", {}).get("t")
         for watch in self.all_watches:
             if watch.status_as_primary and watch.status_as_primary.document.get("term") == term:
@@ -253,10 +263,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         )
 
     def started(self, event: monitoring.ServerHeartbeatStartedEvent) -> None:
-        """A new heartbeat carries no information."""
+        """Do nothing, because the start of a heartbeat carries no information."""
 
     def succeeded(self, event: monitoring.ServerHeartbeatSucceededEvent) -> None:
-        """Called on every change: the server answers an awaitable hello as soon as its topology changes."""
+        """Take a new answer to hello. The server sends one as soon as its topology changes."""
         before = self._hello or {}
         self._hello = event.reply.document
         if self._has_lost_connection:
@@ -273,7 +283,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             self._publish(self.view)
 
     def failed(self, event: monitoring.ServerHeartbeatFailedEvent) -> None:
-        """Called as soon as a connection is closed."""
+        """Record that the member is unreachable. The driver calls this as soon as a connection is closed."""
         self._has_lost_connection = True
         self._unreachable = classify_connection_error(event.reply, self._timeout_s)
         if failure := get_tunnel_failure(self._tunnel, self.address):
@@ -294,7 +304,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
                 self._pace.record_change()
 
     async def _wait_until_due(self) -> bool:
-        """Wait until the next read; False at the end. A read for `refresh` takes its place."""
+        """Wait until the next read is due; return False after `stop`. A read for `refresh` postpones it."""
         await wait_for_event(self._wake, self._pace.interval_s)
         while not self._wake.is_set() and (left_s := self._read_s + self._pace.interval_s - time.monotonic()) > 0:
             await wait_for_event(self._wake, left_s)
@@ -310,7 +320,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             yield self._choose_client(self._hello or {})
 
     async def query[ResultT](self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
-        """Like `use_client`, but a caller that gives up does not close the connection. Raises what `read` raises."""
+        """Run a read on the open connection, which a caller that gives up does not close. Raises what `read` raises."""
 
         async def read_in_turn() -> ResultT:
             async with self.use_client() as client:
@@ -319,7 +329,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return await self._calls.run_shielded(read_in_turn())
 
     async def query_when_idle[ResultT](self, read: Callable[[Client], Coroutine[Any, Any, ResultT]]) -> ResultT:
-        """Like `query`, for long series that no plan needs: between the commands of a read, they double its time."""
+        """Run a read like `query`, but let each `refresh` go first.
+
+        This is for long series that no plan needs: between the commands of a read, they double its time.
+        """
         await wait_until(lambda: not self._refresh_count, MAX_TURN_WAIT_S)
         return await self.query(read)
 
@@ -349,7 +362,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return hello if pushed and not self._unreachable and not self._status_error else None
 
     async def _read_in_turn(self, *, is_complete: bool) -> MemberView:
-        """Callers that have waited at the same time share one read, which is still newer than their questions."""
+        """Read the member when it is this caller's turn.
+
+        Callers that have waited at the same time share one read, which is still newer than their questions.
+        """
         asked_s = time.monotonic()
         async with self._take_turn(self._read_turns):
             if self._complete_read_s > asked_s or self._closing:
@@ -362,20 +378,29 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             return view
 
     def _take_turn(self, turns: ConnectionTurns) -> AbstractAsyncContextManager[None]:
-        """The reads of a silent member do not wait for each other, because each of them takes long."""
+        """Take a turn, unless the member is silent.
+
+        The reads of a silent member do not wait for each other, because each of them takes long.
+        """
         is_refusal = classify(self._status_error).code is ReasonCode.LOGIN_REFUSED
         is_silent = self._was_read and (self._unreachable or (self._status_error and not is_refusal))
         return nullcontext() if is_silent else turns.take()
 
     def _contradicts_status(self, hello: Document) -> bool:
-        """The pushed hello about a change can arrive after a status that already shows it."""
+        """Whether a hello shows another state or configuration than the newest status.
+
+        The pushed hello about a change can arrive after a status that already shows it.
+        """
         status = self._status or {}
         shown = status.get("myState") == PRIMARY_STATE, status.get("myState") == SECONDARY_STATE
         is_other_config = hello.get("setVersion") != (self._config or {}).get("version")
         return shown != (is_writable(hello), bool(hello.get("secondary"))) or is_other_config
 
     async def _read_and_publish(self, *, is_complete: bool) -> MemberView:
-        """With a current hello, read only what it does not contain. A complete read has more recent measurements."""
+        """Read the member, and publish and return its observation.
+
+        With a current hello, read only what it does not contain. A complete read has more recent measurements.
+        """
         current = self._current_hello
         hello = await self._read(current)
         if current is not None and self._status_error:
@@ -401,7 +426,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return self.view if is_complete else view
 
     async def _read(self, current: Document | None = None) -> Document | None:
-        """The answer to hello, if any; an error is kept for the observation."""
+        """Read the status, and hello unless `current` is given; return that hello.
+
+        An error is kept for the observation.
+        """
         hello = current
         try:
             async with detect_member_tunnel_failure(self._tunnel, self.address), self._take_turn(self._turns):
@@ -471,13 +499,19 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         return describe_command_error(error, user) if isinstance(error, PyMongoError) else str(error)
 
     def _awaits_users(self) -> bool:
-        """A member gets the users with its initial sync. The password is right if another member accepts it."""
+        """Whether a login fails only because the member has no users yet.
+
+        A member gets the users with its initial sync. The password is right if another member accepts it.
+        """
         self._record_missing_data()
         others = (watch for watch in self.all_watches if watch is not self)
         return self._lacked_data and any(watch._status and not watch._status_error for watch in others)
 
     def _record_missing_data(self) -> None:
-        """A new member keeps the mark until it is first read: a refusal may arrive after the end of its sync."""
+        """Note whether the member lacks its data.
+
+        A new member keeps the mark until it is first read: a refusal may arrive after the end of its sync.
+        """
         hello = self._hello or {}
         has_data = is_writable(hello) or hello.get("secondary")
         self._lacked_data = not has_data or (self._lacked_data and self.set_id is None)

@@ -26,10 +26,13 @@ class MemberLogs:
         self._default_port = default_port
         self._connect = connect
         self._paths: dict[str, str] = {}
-        """By node: the result of the last search on its host."""
+        """The log file of each node, as the last search on its host found it."""
 
     async def find_file(self, node: str) -> str:
-        """By the options of the process, or of the package if none runs; empty if unknown. Raises ShellError."""
+        """Return the path of a member's log file, or an empty text if it is unknown. Raises ShellError.
+
+        Without `log_path`, it comes from the options of the process, or of the package if none runs.
+        """
         shells = self._context.shells
         host = self._context.hosts.get(node)
         line = self._nodes.get(node)
@@ -41,7 +44,10 @@ class MemberLogs:
         return self._paths[node]
 
     async def read_memory(self, node: str, lines: int, *, connections: bool) -> api.MemberLog | None:
-        """Raises ShellError with the fix."""
+        """Return the last lines that mongod keeps in memory; None for an unknown node.
+
+        Raises ShellError with the fix.
+        """
         if node not in self._nodes:
             return None
         address = get_node_address(self._nodes[node], self._default_port)
@@ -59,7 +65,10 @@ class MemberLogs:
         return api.MemberLog(lines=masked, command=GET_LOG_COMMAND, note=note)
 
     def _add_fix(self, problem: str, node: str) -> str:
-        """Name a setting only if it is missing. The reader itself reports a silent host or an unreadable file."""
+        """Add to a problem the setting that is missing, if one is.
+
+        The reader itself reports a silent host or an unreadable file.
+        """
         if self._context.shells is None or node not in self._context.hosts:
             return f"{problem}; its log file needs [shell] in the cluster file"
         if self._paths.get(node) == "":

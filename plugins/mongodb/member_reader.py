@@ -15,7 +15,7 @@ from .status_times import TimedStatus
 
 
 class MemberReader:
-    """Its clients, and the newest answer to each command.
+    """Reads one member, and keeps its clients and the newest answer to each command.
 
     PyMongo's heartbeats never authenticate. A second client without a login is used for commands to members where the
     login does not work: an arbiter, which has no users, and a member without access control.
@@ -30,7 +30,7 @@ class MemberReader:
         """The replica set ID, which distinguishes sets of the same name."""
         self.timed_status: TimedStatus | None = None
         self.status_as_primary: TimedStatus | None = None
-        """The latest one."""
+        """The latest status in which it was Primary."""
         self._options = options
         self._login = login
         self._timeout_s = timeout_s
@@ -110,7 +110,7 @@ class MemberReader:
                 self._version = await read_version(self._choose_client(hello))
 
     async def _read_access_control(self, hello: Document) -> None:
-        """Once for each server process."""
+        """Read whether the member has access control, once for each server process."""
         async with self._identify_lock:
             if get_process_id(hello) != self._process_id:
                 async with self._connect(None) as client:  # not kept: most members need only the one with the login
@@ -165,9 +165,10 @@ class MemberReader:
 
 
 async def read_config(client: Client, status: Document) -> Document:
-    """The stored document, because the command hides `newlyAdded`, which decides whether a vote counts.
+    """Read the configuration from its stored document.
 
-    While the disk hangs, only the command answers. It will do if the status shows that every vote counts.
+    The command hides `newlyAdded`, which decides whether a vote counts. But while the disk hangs, only the command
+    answers. It will do if the status shows that every vote counts.
     """
     try:
         return await client["local"]["system.replset"].find_one() or {}
@@ -191,7 +192,9 @@ async def read_version(client: Client) -> str:
 
 
 async def detect_access_control(client: Client) -> bool | None:
-    """Test it with a harmless command without a login; None if the answer is inconclusive. Raises PyMongoError.
+    """Whether the member has access control; None if its answer is inconclusive. Raises PyMongoError.
+
+    The test is a harmless command without a login.
 
     The localhost exception does not allow getLog, so a replica set without users is not reported as open.
     """

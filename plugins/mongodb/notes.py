@@ -22,7 +22,10 @@ MAX_NOTES = 50
 
 
 class ConsoleNotes:
-    """Reads on the connection of a watch. Showing needs a connection of its own, which the `hello` keeps busy."""
+    """Shows the note of this console, and reads those of all.
+
+    It reads on the connection of a watch. Showing needs a connection of its own, which the `hello` keeps busy.
+    """
 
     def __init__(
         self, watches: Mapping[str, MemberWatcher], connect: Callable[[str, bool], Client], timeout_s: float
@@ -38,7 +41,10 @@ class ConsoleNotes:
         self._may_see_all_users = True
 
     async def show(self, text: str, duration_s: float) -> None:
-        """The call itself is never cancelled, because PyMongo turns a cancellation into a different error."""
+        """Show a note to the other consoles for this time. Raises Refused.
+
+        The call itself is never cancelled, because PyMongo turns a cancellation into a different error.
+        """
         watch = self._choose_member()
         try:
             await self._calls.run_shielded(self._send_waiting_hello(watch, text, duration_s))
@@ -66,7 +72,7 @@ class ConsoleNotes:
         return min(ids, key=ids.__getitem__)
 
     async def _send_waiting_hello(self, watch: MemberWatcher, text: str, duration_s: float) -> None:
-        """The member answers after this time, or as soon as its state changes."""
+        """Send a hello with the note. The member answers after this time, or as soon as its state changes."""
         client = await self._get_client(watch)
         with pymongo.timeout(self._timeout_s + duration_s):
             version = self._topology_version or (await client.admin.command("hello"))["topologyVersion"]
@@ -76,7 +82,7 @@ class ConsoleNotes:
         self._topology_version = answer["topologyVersion"]
 
     async def _get_client(self, watch: MemberWatcher) -> Client:
-        """A member that has restarted may now need a login."""
+        """Return the client that shows notes; a new one after a restart of its member, which may now need a login."""
         if self._client is None or self._connected_to != (watch.address, watch.interruption_count):
             previous = self._client
             self._client = self._connect(watch.address, True)
@@ -87,7 +93,7 @@ class ConsoleNotes:
         return self._client
 
     async def _read(self, client: Client, needs_login: bool) -> list[str]:
-        """Without the privilege inprog, only the notes of the same user are seen."""
+        """Read the notes. Without the privilege inprog, only those of the same user are seen."""
         query: Document = {"command.hello": {"$exists": True}, "command.comment": {"$regex": f"^{NOTE_PREFIX}"}}
         if needs_login:  # anybody may send a hello
             query = {**query, "effectiveUsers.0": {"$exists": True}}

@@ -7,11 +7,11 @@ SIZE_PIPELINE: tuple[Document, ...] = (
     {"$collStats": {"storageStats": {}}},
     {"$project": {"size": "$storageStats.size", "maxSize": "$storageStats.maxSize"}},
 )
-"""Needs the same privilege as the command `collStats`, for which mongod logs a warning since version 6.2."""
+"""Reads the sizes with the privilege of the command `collStats`, for which mongod logs a warning since version 6.2."""
 
 
 async def read_oplog_size(client: Client) -> Document:
-    """`size` and `maxSize`, in bytes."""
+    """Return `size` and `maxSize` of the oplog, in bytes."""
     answer = await client["local"].command("aggregate", "oplog.rs", pipeline=SIZE_PIPELINE, cursor={})
     sizes: Document = answer["cursor"]["firstBatch"][0]
     return sizes

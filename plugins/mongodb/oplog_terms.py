@@ -16,7 +16,7 @@ from .member import MemberWatcher
 MAX_LOOKBACK_S = 7 * 86400
 MAX_ELECTION_TERMS = 10
 OPLOG_PROJECTION = {"_id": 0, "ts": 1, "t": 1, "wall": 1, "op": 1}
-"""No data of the application is read."""
+"""The fields that are read of an entry. None of them has data of the application."""
 
 
 class OplogEntry(Immutable):

@@ -8,12 +8,15 @@ from .client import Client
 from .lease import DATABASE
 
 OWN_NAMESPACES = rf"^({DATABASE}|config|local)\."
-"""Those of the console, and of MongoDB's sessions."""
+"""Matches the namespaces of the console, and of MongoDB's sessions."""
 MAX_ENTRIES = 100
 
 
 async def read_written_collections(client: Client, period_s: float) -> list[str]:
-    """By the clock of the member. A transaction appears as `admin.$cmd`."""
+    """Return the collections that clients have written to in this period, by the clock of the member.
+
+    A transaction appears as `admin.$cmd`.
+    """
     hello = await client["admin"].command("hello")
     since = hello["localTime"] - timedelta(seconds=period_s)
     query = {

@@ -73,7 +73,7 @@ class ReconfigureMixin(ABC):
 
 
 async def _read_config(send: CommandSender, address: str) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Its hello and its current configuration. Raises Refused, because nothing has been changed yet."""
+    """Return a member's hello and its configuration. Raises Refused, because nothing has been changed yet."""
     try:
         hello, answer = await run_together(send({"hello": 1}), send({"replSetGetConfig": 1}))
         return hello, answer["config"]
@@ -82,7 +82,7 @@ async def _read_config(send: CommandSender, address: str) -> tuple[dict[str, Any
 
 
 async def _read_status(send: CommandSender, address: str) -> dict[str, Any]:
-    """Raises Refused."""
+    """Return a member's answer to replSetGetStatus. Raises Refused."""
     try:
         return await send({"replSetGetStatus": 1})
     except PyMongoError as error:

@@ -9,7 +9,7 @@ from .configuration import Document
 WIRE_VERSIONS = {"4.4": 9, "5.0": 13, "6.0": 17, "7.0": 21, "8.0": 25, "9.0": 29}
 """`maxWireVersion` of the first release in each series; it increases by one with each release."""
 OLD_RELEASE_BY_WIRE_VERSION = {6: "3.6", 7: "4.0", 8: "4.2"}
-"""By `maxWireVersion`."""
+"""The releases that are too old to be supported, by their `maxWireVersion`."""
 END_OF_LIFE_DATES = {
     "4.2": date(2023, 4, 30),
     "4.4": date(2024, 2, 29),

@@ -56,7 +56,7 @@ class AllowedChanges(Immutable):
     """The changes that the operator's user may make."""
 
     may_step_down: bool
-    """Step down the Primary, and freeze members."""
+    """Whether it may step down the Primary, and freeze members."""
     may_reconfigure: bool
 
 

@@ -82,7 +82,7 @@ STEP_DOWN_ACTIONS = (
     "appendOplogNote",
     "replSetConfigure",
 )
-"""A step-down also lowers the priority of the old Primary, if that would bring it back."""
+"""The actions that a step-down needs. It also lowers the old Primary's priority, if that would bring it back."""
 ADMINISTRATOR_ACTIONS = (
     "replSetResizeOplog",
     "rotateCertificates",
@@ -186,9 +186,10 @@ def _assign_roles(use: Use, monitor: User, operator: User) -> dict[User, list[Ro
 
 
 def _make_replica_set_script(use: Use, monitor: User, operator: User) -> ScriptFile:
-    """If one login both reads and changes, the team gets two new users.
+    """Return the script that installs the roles and users for this use.
 
-    Such a login is usually an administrator's own, as `init` stores it. Further roles would not limit it.
+    If one login both reads and changes, the team gets two new users. Such a login is usually an administrator's own, as
+    `init` stores it. Further roles would not limit it.
     """
     new_users = {}
     if monitor == operator and monitor.has_password:
@@ -250,7 +251,7 @@ def make_journal_permission(login: Login, options: ClientOptions, database: str,
 
 
 def _describe_missing_users(use: Use, monitor: Login, operator: Login | None, options: ClientOptions) -> Iterator[str]:
-    """The tables of the cluster file that have no user yet."""
+    """Yield an instruction for each table of the cluster file that has no user yet."""
     if not monitor.is_configured(options):
         yield f"Then add username = {json.dumps(MONITOR_USER)} and its password to [replica_set]."
     if use in OPERATOR_ROLES and operator is None:

@@ -18,7 +18,10 @@ from .errors import DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, is_connect
 from .kept_client import ConnectionTurns
 
 MEASURE_INTERVAL_S = 60.0
-"""No result is older, and a refused command is repeated after this time: each refusal is a line in the server's log."""
+"""The greatest age of a result.
+
+A refused command is also repeated only after this time, because each refusal is a line in the server's log.
+"""
 RETRY_DELAY_S = 10.0
 """A measurement that has timed out is repeated after this time, so that it does not delay every read."""
 URGENT_MEASURE_INTERVAL_S = 3.0
@@ -33,7 +36,7 @@ class MeasurementResults:
         self.replica_set = ReplicaSetFacts()
         self.write_concern: WriteConcern | None = None
         self.first_write_delay: timedelta | None = None
-        """From the first commit of its term to that of a client's write."""
+        """The time from the first commit of its term to that of a client's write."""
         self.probe_totals = Traffic()
         """The write probes of this console, which the counters of the server include."""
         self.index_work_count: int | None = None
@@ -62,7 +65,7 @@ class Measurement(Immutable):
     is_urgent: Callable[[MeasurementResults], bool] | None
     urgent_interval_s: float
     depends_on_term: bool
-    """Otherwise an election does not make it due, because the proof of a step-down would wait for it."""
+    """Whether an election makes it due. Others are not repeated then, because the proof of a step-down would wait."""
 
 
 class MeasurementScheduler:

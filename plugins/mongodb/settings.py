@@ -33,7 +33,7 @@ class ReplicaSetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=Tru
     deadline_s: float = 1.5
     status_every_s: float = 1.0
     write_probe: bool = False
-    """Test writes with one small document in the console's own database, as the operator's user."""
+    """Whether to test writes with one small document in the console's own database, as the operator's user."""
 
     def __post_init__(self) -> None:
         try:

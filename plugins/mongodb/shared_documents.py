@@ -19,7 +19,10 @@ Collection = AsyncCollection[dict[str, Any]]
 ID_PREFIX = "shared/"
 DUPLICATE_KEY_CODE = 11000
 PIECE_BYTES = 256
-"""The last piece is written again when the content grows, and each piece costs about 12 bytes more."""
+"""The size of a piece of content.
+
+The last piece is written again when the content grows, and each piece costs about 12 bytes more.
+"""
 # A document that was edited by hand must not hide the others.
 WRITTEN_AT_EXPR = {"$convert": {"input": "$at", "to": "date", "onError": "$$NOW", "onNull": "$$NOW"}}
 ADD_AGE_PIPELINE_STAGE = {"$set": {"age_ms": {"$subtract": ["$$NOW", WRITTEN_AT_EXPR]}}}
@@ -42,7 +45,7 @@ async def read_document(leases: Collection, key: str) -> SharedDocument | None:
 
 
 async def write_document(leases: Collection, document: SharedDocument, *earlier_updates: UpdateOne) -> bool:
-    """Whether it is stored, and each other update has found its document. All are sent in one command."""
+    """Send these updates and the document in one command; return whether each has found or created its document."""
     is_new = document.revision == 1
     expected = {"$not": {"$type": ["int", "long"]}} if is_new else document.revision - 1
     own_update = UpdateOne(

@@ -31,7 +31,7 @@ CONNECT_TIMEOUT_S = 2
 CONNECT_TEST_TIMEOUT_S = 3.0
 """Seconds for a member's host to test the connection to a spare member, with the start of the program."""
 TIMEOUT_STATUSES = (124, 143)
-"""Of `timeout` in GNU coreutils, and in busybox."""
+"""The exit statuses of `timeout` in GNU coreutils, and in busybox."""
 NO_SHELL_REASON = api.Reason(
     "no shell in the cluster file", fix="add [shell] to the cluster file, and `ssh` for each member"
 )
@@ -49,7 +49,7 @@ ClientFactory = Callable[[str, bool], Client]
 
 
 class SpareMemberReader:
-    """The spare members in the cluster file."""
+    """Reads the spare members in the cluster file."""
 
     def __init__(
         self,
@@ -68,9 +68,9 @@ class SpareMemberReader:
         self._addresses = {node.name: get_node_address(node, port) for node in spares}
         self._calls = api.TaskOwner()
         self._clients: dict[str, Client] = {}
-        """By address, without a login."""
+        """The clients without a login, by address."""
         self._databases: dict[str, tuple[float, api.SpareMember]] = {}
-        """By name: until when the latest read of its databases is valid for the same process, and its result."""
+        """For each spare member by name: until when the latest read of its databases is valid, and its result."""
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -82,7 +82,7 @@ class SpareMemberReader:
         return self._addresses.get(name)
 
     def forget_unread_databases(self, name: str) -> None:
-        """Try again at the next read, because the permission may just have been granted."""
+        """Forget a failed read of the databases, because the permission may just have been granted."""
         if name in self._databases and self._databases[name][1].databases is None:
             del self._databases[name]
 
@@ -105,7 +105,10 @@ class SpareMemberReader:
         return api.SpareView(itself=replace(state, reached_by=reached, connection_test_problems=problems))
 
     async def _read_with_databases(self, spare: api.SpareMember) -> api.SpareMember:
-        """They are read once for each process, as it accepts no writes. A former member keeps its data."""
+        """Read the state of a spare member, and the databases of one that has never had a configuration.
+
+        They are read once for each process, as it accepts no writes. A former member keeps its data.
+        """
         spare = await self._read_state(spare)
         if not (spare.empty and spare.awaits_config):
             return spare

@@ -17,7 +17,7 @@ WRITE_TIME_FIELDS_BY_CONCERN = {
     "majority": ("lastCommittedWallTime", "wMajorityWriteAvailabilityDate"),
     1: ("lastAppliedWallTime", "newTermStartDate"),
 }
-"""The keys of the newest acknowledged write, and of the first one of a term."""
+"""For each write concern, the keys for the times of the newest acknowledged write and of the first of a term."""
 
 
 class TimedStatus(Immutable):
@@ -28,7 +28,10 @@ class TimedStatus(Immutable):
     received_at: datetime
 
     def to_local_clock(self, value: object) -> datetime | None:
-        """A time of this member; None if it is unset. The clocks count as equal if they may be."""
+        """Convert a time of this member to this machine's clock; return None if it is unset.
+
+        The clocks count as equal if the date of the answer lies between its request and its arrival.
+        """
         date = self.document.get("date")
         if not isinstance(value, datetime) or not isinstance(date, datetime) or value.year <= EPOCH_YEAR:
             return None
@@ -53,7 +56,11 @@ def do_clocks_agree(statuses: Sequence[TimedStatus]) -> bool:
 def add_write_times(
     results: MeasurementResults, status: TimedStatus | None, writer: TimedStatus | None
 ) -> ReplicaSetFacts:
-    """`writer` is a status of the member that made the newest write. There are no times for other write concerns."""
+    """Return the facts of the set with the times of the newest acknowledged write and of the first of the term.
+
+    `writer` is a status of the member that made the newest write. There are times only for the write concerns
+    `majority` and 1.
+    """
     facts = results.replica_set
     concern = results.write_concern
     if status is None or concern is None or concern.w not in WRITE_TIME_FIELDS_BY_CONCERN:

@@ -23,7 +23,7 @@ ANSWER_ERRORS = (*DRIVER_ERRORS, BSONError, *MALFORMED)
 
 
 class ReplicaSetSurvey:
-    """The methods of `SurveysReplicaSet`."""
+    """Asks a replica set for its members and tests a login; implements `SurveysReplicaSet`."""
 
     def parse(self, text: str) -> WrittenSet:
         uri = text if "://" in text else f"mongodb://{text}/"
@@ -55,9 +55,10 @@ class ReplicaSetSurvey:
         return replace(replica_set, uri=_add_option(replica_set.uri, "tlsCAFile", path))
 
     async def ask_members(self, replica_set: WrittenSet, tunnel: Tunnel | None) -> WrittenSet:
-        """The name in the certificate is not compared here: the answer has the names for which it was issued.
+        """Ask the first member that answers for the name of the set and its members, without a login.
 
-        This sends no login. `log_in` and the console verify the name.
+        The name in the certificate is not compared here: the answer has the names for which it was issued. `log_in` and
+        the console verify the name.
         """
         problems = []
         with _open_options(replica_set, tunnel) as options:
@@ -118,7 +119,10 @@ async def _list_missing_rights(address: str, options: ClientOptions, login: Logi
 
 @contextmanager
 def _open_options(replica_set: WrittenSet, tunnel: Tunnel | None) -> Iterator[ClientOptions]:
-    """The driver needs the authorities in a file, and theirs is only written with the cluster file."""
+    """Provide the options of a client, with the authorities in a temporary file.
+
+    The driver needs them in a file, and their own is only written with the cluster file.
+    """
     options = add_tunnel(uris.parse(replica_set.uri).options, tunnel)
     with NamedTemporaryFile("w", encoding="utf-8") as file:
         print(replica_set.authorities, file=file, flush=True)

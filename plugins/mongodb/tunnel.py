@@ -43,7 +43,7 @@ def get_tunnel(options: ClientOptions) -> Tunnel | None:
 
 
 def detect_member_tunnel_failure(tunnel: Tunnel | None, address: str) -> AbstractAsyncContextManager[None]:
-    """See `Tunnel.detect_tunnel_failure`."""
+    """Return `Tunnel.detect_tunnel_failure` for a member's address; without a tunnel, a block that does nothing."""
     return tunnel.detect_tunnel_failure(*_split_address(address)) if tunnel else nullcontext()
 
 
@@ -52,7 +52,10 @@ def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str:
 
 
 async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> None:
-    """Wait until it is open to one of these members, or has failed for all: the login is no part of any deadline."""
+    """Wait until the tunnel is open to one of these members, or has failed for all.
+
+    Its login is no part of any deadline.
+    """
 
     async def log_in(address: str) -> bool:
         try:

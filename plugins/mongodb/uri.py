@@ -36,7 +36,7 @@ class MongoUri(Immutable, kw_only=True):
     """A parsed URI."""
 
     hosts: tuple[tuple[str, int], ...]
-    """Empty for mongodb+srv:// until `resolve`."""
+    """The name and the port of each host; empty for mongodb+srv:// until `resolve`."""
     options: Mapping[str, Any]
     """The options in lower case for PyMongo, without those in IGNORED_OPTIONS."""
     username: str = ""

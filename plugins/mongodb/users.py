@@ -18,9 +18,12 @@ from .uri import MongoUri
 NO_OPERATOR_USER_MESSAGE = "no operator user: add [replica_set.operator] with a user that has the role clusterManager"
 CLOSED_MESSAGE = "the connections to the replica set are closed"
 CHANGE_CONNECT_TIMEOUT_S = 5.0
-"""Longer than the deadline of a read: a read that times out is repeated, but a change fails its whole run."""
+"""The time to connect for a change.
+
+It is longer than the deadline of a read: a read that times out is repeated, but a change fails its whole run.
+"""
 MAX_IDLE_MS = 60_000
-"""A firewall may forget a connection that is idle for longer, and a change over it would then get no answer."""
+"""How long an idle connection is kept. A firewall may forget an older one, and a change would then get no answer."""
 
 
 class DatabaseUsers:
@@ -48,7 +51,7 @@ class DatabaseUsers:
         )
 
     async def close(self) -> None:
-        """No client is made afterwards, because it would never be closed."""
+        """Close all clients. None is made afterwards, because it would never be closed."""
         self._is_closed = True
         await run_together(*(kept.client.close() for kept in self._kept.values()))
 
@@ -59,7 +62,10 @@ class DatabaseUsers:
         return self._connect(address, self.monitor_login if login and not is_open else None)
 
     async def make_operator_sender(self, address: str, timeout_s: float) -> CommandSender:
-        """For commands that may change a configured member; the time limit is without the login. Raises Refused."""
+        """Return a sender for commands that may change a configured member. Raises Refused.
+
+        `timeout_s` is the time limit without the login.
+        """
         kept = await self.get_operator_client(self._find_reachable_address(address))
         return partial(kept.send, timeout_s=self._connect_timeout_s + timeout_s)
 
@@ -76,7 +82,7 @@ class DatabaseUsers:
         return await self._get_client(address, login)
 
     async def get_monitor_client(self, address: str) -> KeptClient:
-        """For reads of the lease, where no operator is configured. Raises Refused."""
+        """Return the monitoring user's client, which reads the lease if no operator is configured. Raises Refused."""
         if self._is_closed:
             raise Refused(CLOSED_MESSAGE)
         return await self._get_client(address, self.monitor_login)
@@ -126,7 +132,10 @@ class DatabaseUsers:
             )
 
     async def _requires_login(self, watch: MemberWatcher) -> bool:
-        """Raises Refused if that stays unknown and no operator is configured: one may not be needed at all."""
+        """Whether a member requires a login; if that stays unknown, it counts as required.
+
+        Raises Refused if it stays unknown and no operator is configured: one may not be needed at all.
+        """
         is_required = await watch.requires_login()
         if is_required is None and not self._is_closed:
             is_required = await watch.requires_login()
@@ -147,7 +156,10 @@ class DatabaseUsers:
         return grants if is_same_database else await rights.read_grants(send, addresses)
 
     async def _ask_for_grants(self, login: Login, address: str, command: Document) -> Document:
-        """A connection loses its login when the user is deleted, also if that user is then created again."""
+        """Ask a member for a user's privileges, on a new connection if the open one has lost its login.
+
+        A connection loses its login when the user is deleted, also if that user is then created again.
+        """
         kept = await self._get_client(address, login)
         answer = await kept.send(command, self._settings.deadline_s)
         if answer["authInfo"]["authenticatedUsers"]:

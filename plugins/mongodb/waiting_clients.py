@@ -18,6 +18,9 @@ PIPELINE: list[Document] = [
 
 
 async def has_waiting_clients(client: Client) -> bool:
-    """For a Primary whose commit point is behind. Raises one of DRIVER_ERRORS."""
+    """Whether writes of clients wait for other members, on a Primary whose commit point is behind.
+
+    Raises one of DRIVER_ERRORS.
+    """
     entries = await (await client.admin.aggregate(PIPELINE, batchSize=MAX_OPERATIONS + 1)).to_list()
     return not all(map(is_internal, entries))

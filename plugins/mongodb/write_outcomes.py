@@ -18,16 +18,16 @@ OPTIME_BY_WALL_TIME = {
     "lastCommittedWallTime": "lastCommittedOpTime",
 }
 MIN_REPORTED_WAIT_S = 1.0
-"""A shorter wait of a write is reported as none."""
+"""The shortest wait of a write that is reported; a shorter one counts as none."""
 MAX_IDLE_TIME_S = 25.0
-"""A Primary without clients writes an entry of its own at least every 20 s."""
+"""The longest time without an oplog entry: a Primary without clients writes its own at least every 20 s."""
 
 
 class _Counters(NamedTuple):
     at: datetime
     commit_point: object
     ended: Traffic
-    """Here `succeeded` includes the failed ones."""
+    """The writes that have ended. Here `succeeded` includes the failed ones."""
     replicated_count: int
     """The ended writes that had asked for other members."""
 
@@ -35,7 +35,7 @@ class _Counters(NamedTuple):
 class _Standstill(NamedTuple):
     position: datetime
     first_seen_at: datetime | None
-    """None if nothing waited."""
+    """When writes were first seen to wait at this position; None if nothing waited."""
     started_at: datetime
 
 
@@ -71,7 +71,10 @@ def count_writes(results: MeasurementResults, server_status: Document) -> None:
 
 
 def _parse_counters(results: MeasurementResults, server_status: Document) -> _Counters:
-    """Errors of single documents, such as a duplicate key, are not counted: for MongoDB, that command succeeds."""
+    """Return the totals of the member's writes, without the write probes.
+
+    Errors of single documents, such as a duplicate key, are not counted: for MongoDB, that command succeeds.
+    """
     latencies = server_status["opLatencies"]["writes"]
     commands = server_status["metrics"]["commands"]
     concerns = server_status["metrics"]["getLastError"]
@@ -105,9 +108,10 @@ def _has_journal(status: Document) -> bool:
 
 
 def _note_waiting_writes(results: MeasurementResults, locks: Document, traffic: Traffic) -> None:
-    """One running write proves nothing: an update may scan for a minute and change no document.
+    """Record how many writes wait for the Primary's storage, and for how long.
 
-    So others must have queued behind it or failed, or the Primary's own periodic entry must be overdue.
+    One running write proves nothing: an update may scan for a minute and change no document. So others must have queued
+    behind it or failed, or the Primary's own periodic entry must be overdue.
     """
     queued = int(locks["currentQueue"]["writers"])
     writers = queued + int(locks["activeClients"]["writers"])
@@ -122,7 +126,7 @@ def _note_waiting_writes(results: MeasurementResults, locks: Document, traffic: 
 
 
 def measure_journal_wait_s(results: MeasurementResults) -> float:
-    """The journal is written every 100 ms."""
+    """Return how long applied writes have waited for the journal, which is normally written every 100 ms."""
     if not _has_journal(results.status):
         return 0.0
     optimes = results.status["optimes"]
@@ -131,7 +135,7 @@ def measure_journal_wait_s(results: MeasurementResults) -> float:
 
 
 def _measure_standstill_s(results: MeasurementResults, key: str, position: datetime, *, is_waiting: bool) -> float:
-    """For how long the time of the newest write has not moved although writes wait for that.
+    """Return for how long the time of the newest write has not moved although writes wait for that.
 
     Its age alone proves nothing, because the set may have been idle until a moment ago. So it must stand still between
     two readings, and time in which nothing was seen to wait does not count.

@@ -23,7 +23,7 @@ DELAY_AFTER_REFUSAL_S = 30.0
 WRITE_TIMEOUT_S = 2.5
 """The server ends a write after this time, so that blocked writes do not pile up."""
 ANSWER_TIMEOUT_S = 60.0
-"""If the server does not, no other write is sent for this time."""
+"""How long to wait for a write that the server does not end. No other write is sent during this time."""
 MAX_TIME_EXPIRED_CODE = 50
 TASK_NAME = "probing writes"
 TIMEOUT_MESSAGE = f"not acknowledged within {WRITE_TIMEOUT_S:g} s"
@@ -66,7 +66,7 @@ class WriteProber:
         self._tasks.keep_running(TASK_NAME, self._run)
 
     async def wait_for_first_result(self) -> None:
-        """For commands that read the cluster once; later calls return at once."""
+        """Wait for the first result, which a command that reads the cluster once needs. Later calls return at once."""
         if not self._has_result.is_set() and self._find_primary():
             self._woken.set()
             await wait_for_event(self._has_result, 2 * WRITE_TIMEOUT_S + RETRY_DELAY_S)

@@ -140,7 +140,10 @@ def list_trust_defects(files: Sequence[NamedFile], settings: Settings, address: 
 
 
 def _load_certificates(file: NamedFile) -> list[x509.Certificate]:
-    """Empty if they are unknown; OpenSSL accepts some that this library rejects."""
+    """Return the certificates in a file, or none if they are unknown.
+
+    OpenSSL accepts some that this library rejects.
+    """
     with suppress(ValueError):
         if file.content and len(file.content) < MAX_PEM_LENGTH:
             return x509.load_pem_x509_certificates(file.content.encode())

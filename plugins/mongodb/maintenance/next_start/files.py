@@ -169,7 +169,10 @@ class FileReader(api.Immutable):
         return await self.host.as_user_of_process(self.pid)
 
     async def read(self, files: Sequence[NamedFile]) -> list[NamedFile]:
-        """With the optional shell as mongod's user; without it, as the SSH user and with the rules for `stat`."""
+        """Read the files as mongod's user, if sudo allows that optional shell.
+
+        Otherwise read them as the SSH user, and with the sudo rules for `stat`.
+        """
         host = self.host
         with suppress(api.Refused):
             host = await self.open_shell_as_mongod()
