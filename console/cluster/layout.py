@@ -53,8 +53,7 @@ class NodeLine(Immutable, kw_only=True):
     machine: str = ""
     """The name of its machine if that has several roles; see identity/shared_machines.py."""
     system_id: str = ""
-    """An ID that is equal for nodes whose shells have reached the same system, also after its reboot; empty while
-    unknown.
+    """An ID that is equal for nodes whose shells have reached one system, also after its reboot; empty if unknown.
     """
     service_identity: ServiceIdentity = ServiceIdentity()
 

@@ -98,8 +98,7 @@ class TrafficMeter:
         """The part of these that the latest interval did not have, because earlier ones had it."""
         self.has_undecided_refusals = False
         self.keeps_refusing = False
-        """Whether it is, or has, a server in service whose refusals have failed lately, and that does not serve again
-        yet.
+        """Whether it is or has a server in service whose refusals failed lately, and that does not serve yet.
         """
         lifetime = count_between(ZERO_COUNTERS, part, max(RATE_WINDOW_S, uptime_s))
         self.lifetime = replace(lifetime, unanswered_requests=0)
@@ -154,9 +153,7 @@ class TrafficMeter:
         return self.recent if count >= len(self.intervals) else join_periods(self.intervals[-count:])
 
     def list_intervals(self, min_count: int) -> Sequence[Traffic]:
-        """Return the intervals of the window, and older ones if readings are so rare that it has fewer than
-        `min_count`.
-        """
+        """Return the intervals of the window, and older ones if it has fewer than `min_count`."""
         return self.intervals if len(self.intervals) >= min_count else list(self._last_minute)[-min_count:]
 
     def sum_beyond_window(self, seconds: float) -> Traffic:

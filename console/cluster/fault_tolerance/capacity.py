@@ -41,9 +41,7 @@ class PeakLoad(Immutable, kw_only=True, tag="Burden"):
 
     @property
     def is_overloaded(self) -> bool:
-        """Whether a server would get more sessions than its limit on the load balancers, so that
-        the rest would queue.
-        """
+        """Whether a server would get more sessions than its limit, so that the rest would queue."""
         return self.session_limit_usage is not None and self.session_limit_usage > 1.0
 
 

@@ -107,9 +107,7 @@ class MachineTracker:
                     self._result = None
 
     def _switch_layout(self, layout: Layout) -> None:
-        """Begin to use a new layout, and forget what is known about each node whose table in the cluster file has
-        changed.
-        """
+        """Use a new layout, and forget what is known about each node whose table in the cluster file has changed."""
         unchanged = {node.name for node in {*layout.nodes} & {*self._layout.nodes}} if self._layout else set()
         self._links = {link & unchanged for link in self._links if len(link & unchanged) > 1}
         self._system_by_node = {name: system for name, system in self._system_by_node.items() if name in unchanged}

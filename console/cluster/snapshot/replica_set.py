@@ -397,8 +397,7 @@ class ReplicaSet(Immutable, kw_only=True):
     no_primary_s: Uncompared[float | None] = None
     """Seconds since the last Primary was lost; None if there is one, or if that was not seen."""
     is_handing_over: bool = False
-    """Whether a Primary has stepped down in the last seconds, and no member was lost since; there may be a new one
-    already.
+    """Whether a Primary has just stepped down, and no member was lost since; there may be a new one already.
     """
     write_totals: Uncompared[Traffic] = Traffic()
     """The writes of all members and all their processes together."""

@@ -99,9 +99,7 @@ class RenewalInspector:
         )
 
     async def find_server_defect(self, question: Question) -> Verification | None:
-        """Return a failure if clients get this server's certificate, accept it now, and would
-        reject that in its files.
-        """
+        """Return a failure if clients get this server's certificate and accept it, but not the one in its files."""
         addresses = self._list_addresses(question.node)
         if not any(await run_together(*(self._probe.try_handshake(*each) for each in addresses))):
             return None

@@ -14,7 +14,7 @@ class UnansweredNameError(ClusterFileError):
 class NameLookup:
     """Resolves the names of new hosts.
 
-    Remembers the lookups without an answer, because these must not be reported as an unknown name.
+    It remembers the lookups without an answer, because these must not be reported as an unknown name.
     """
 
     def __init__(self, file: ClusterFile, shells: Shells | None) -> None:

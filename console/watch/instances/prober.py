@@ -161,9 +161,7 @@ class Prober:
         self._latest = self.empty_result
 
     def _choose_round_size(self, *, counted: bool, is_fault_counted: bool) -> int:
-        """Return the number of requests for the next round: one, unless only this probe can show whether some servers
-        fail.
-        """
+        """Return the number of requests for the next round: one, unless only this probe can show failing servers."""
         if self.result is SuccessState.NO or time.monotonic() < self._limited_until_s:
             return 1
         if self.result is not SuccessState.PARTLY:
@@ -292,9 +290,7 @@ def is_failure_of_site(reply: ProbeReply) -> bool:
 
 
 def is_conclusive_failure(reply: ProbeReply) -> bool:
-    """Whether something has accepted the connection and then failed, so the network of this console
-    is not the cause.
-    """
+    """Whether something accepted the connection and then failed, so this console's network is not the cause."""
     is_unreached = reply.failure is ProbeFailure.UNREACHED and classify(reply.reason).code in NETWORK_FAILURE_CODES
     return is_failure_of_site(reply) and not is_unreached
 

@@ -21,8 +21,7 @@ MAX_UNPACKED_BYTES = 256 * 2**20
 """The largest unpacked size of one block."""
 MAX_VALUE_EXPANSION = 250
 MAX_STREAM_EXPANSION = 1000
-"""The most unpacked bytes for each stored byte. 5,000 equal servers reach 170 as one value; an idle cluster 500 as a
-stream.
+"""The most unpacked bytes per stored byte. 5,000 equal servers reach 170 as a value; an idle cluster 500 in a stream.
 """
 MAX_TEXT_LENGTH = 10_000
 COMPRESSION_OPTIONS: dict[int, int] = {
