@@ -48,7 +48,7 @@ class KeptClient:
         self._interruption_count = interruption_count
 
     async def discard_lost_connections(self, interruption_count: int, timeout_s: float) -> None:
-        """If the member was interrupted since the last use, let a ping fail instead of the next change.
+        """Send a ping if the member was interrupted since the last use, so that it fails instead of the next change.
 
         PyMongo does not read from an idle connection, so it misses its end. After one failure, it discards all of them.
         """

@@ -129,7 +129,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     @property
     def primary_term(self) -> int | None:
-        """Its term while it is a Primary that answers, and is not known to be locked."""
+        """The member's term while it is a Primary that answers, and is not known to be locked."""
         hello = self._hello or {}
         locked = self._scheduler.results.member.backup_lock
         usable = not (self._unreachable or self._status_error or locked or self.is_in_other_replica_set)
@@ -137,7 +137,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     @property
     def member_id(self) -> int | None:
-        """Its ID in the configuration, while it answers as a member of this replica set."""
+        """The member's ID in the configuration, while it answers as a member of this replica set."""
         if self._unreachable or self._status_error or self.is_in_other_replica_set:
             return None
         return next((entry.get("_id") for entry in (self._status or {}).get("members", ()) if entry.get("self")), None)

@@ -74,7 +74,7 @@ class SpareMemberReader:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Their names in the cluster file, including those that have already joined."""
+        """The names of the spare members in the cluster file, including those that have already joined."""
         return tuple(self._addresses)
 
     def get_address(self, name: str) -> str | None:
@@ -214,7 +214,10 @@ class SpareMemberReader:
         return theirs == ours if ours and theirs else None
 
     async def _read_last_write_time(self, address: str) -> datetime | None:
-        """None if its oplog is empty or cannot be read, as during an initial sync."""
+        """Return the time of a former member's last write.
+
+        Return None if its oplog is empty or cannot be read, as during an initial sync.
+        """
         try:
             async with self._connect(address, True) as client:
                 entry = await client["local"]["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", NEWEST_FIRST)])
@@ -230,7 +233,7 @@ class SpareMemberReader:
         return None if ahead_s is None or base_s is None else ahead_s - base_s
 
     async def _test_connections(self, address: str, members: Mapping[str, str]) -> dict[str, bool | str]:
-        """For each member: whether its host can connect to the address, or why that is unknown."""
+        """Return for each member whether its host can connect to the address, or why that is unknown."""
         results = await api.run_together(*(self._test_connection(name, address) for name in members))
         return dict(zip(members, results, strict=True))
 

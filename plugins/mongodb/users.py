@@ -43,7 +43,10 @@ class DatabaseUsers:
         self._is_closed = False
         self._connect_timeout_s = max(settings.deadline_s, CHANGE_CONNECT_TIMEOUT_S)
         self._kept: dict[tuple[str, bool, str | None], KeptClient] = {}
-        """By address, whether it has the monitoring user, and the database of its user; None without a login."""
+        """The open clients.
+
+        A key has the address, whether the user is the monitoring user, and that user's database (None without a login).
+        """
         self.monitor_login = settings.login.with_fallback_auth_database(uri.database, uri.options)
         operator = settings.operator
         self.operator_login = (

@@ -36,12 +36,12 @@ class ServerLine(Immutable):
 
     @property
     def start_offset(self) -> int:
-        """Its position in the file."""
+        """The position of the statement in the file."""
         return self.words[0][1]
 
     @property
     def address(self) -> str:
-        """Its address as `host:port`, with port 80 if none is written."""
+        """The server's address as `host:port`, with port 80 if none is written."""
         text = self.words[1][0]
         if text.startswith("unix:") or parse_digits(text.rpartition(":")[2]) is not None:
             return text
@@ -59,7 +59,7 @@ class ServerLine(Immutable):
 
     @property
     def admin_state(self) -> Admin:
-        """Its state. With `drain`, it gets only requests of clients that `sticky` has bound to it."""
+        """The server's state. With `drain`, it gets only requests of clients that `sticky` has bound to it."""
         if self.is_down:
             return Admin.MAINT
         return Admin.DRAIN if "drain" in self._parameters else Admin.READY
@@ -75,12 +75,12 @@ class ServerLine(Immutable):
 
     @property
     def max_connections(self) -> int | None:
-        """Its `max_conns`, or None for no limit."""
+        """The server's `max_conns`, or None for no limit."""
         return self._get_int("max_conns") or None
 
     @property
     def fail_timeout_s(self) -> int | None:
-        """For how long it is skipped after failed connections; None if these are not counted."""
+        """The seconds for which the server is skipped after failed connections; None if these are not counted."""
         if self._get_int("max_fails") == 0:
             return None
         parts = TIME_PART_PATTERN.findall(self._get_value("fail_timeout") or DEFAULT_FAIL_TIMEOUT)
@@ -88,7 +88,7 @@ class ServerLine(Immutable):
 
     @property
     def options(self) -> str:
-        """Its other parameters, as they are written."""
+        """The parameters other than state and weight, as they are written."""
         return " ".join(
             word for word in self._parameters if word not in STATE_PARAMETERS and not word.startswith("weight=")
         )

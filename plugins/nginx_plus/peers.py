@@ -17,7 +17,7 @@ class Peer(Immutable):
 
     @property
     def address(self) -> str:
-        """Its address as `host:port`."""
+        """The server's address as `host:port`."""
         return str(self.config["server"])
 
     @property
@@ -43,7 +43,7 @@ class Peer(Immutable):
 
     @property
     def options(self) -> str:
-        """Its other settings, as `key=value` pairs."""
+        """The server's other settings, as `key=value` pairs."""
         shared = {key: value for key, value in self.config.items() if key not in PER_SERVER_KEYS}
         return " ".join(f"{key}={value}" for key, value in shared.items() if value not in ("", 0))
 

@@ -38,7 +38,7 @@ class _Drive:
         return self._guest.list_grant_commands(*DISK_ROLE, f"/storage/{storage}")
 
     async def _read(self) -> tuple[str, int]:
-        """Its storage and its size. Raises ReadError."""
+        """Return the storage of the drive and its size in bytes. Raises ReadError."""
         config = await self._guest.read("config", current="1")
         if config.get("lock"):
             raise ReadError(f"the machine is locked ({clean(str(config['lock']))})")

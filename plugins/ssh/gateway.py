@@ -54,7 +54,7 @@ class Gateway:
         return ""
 
     def get_failure(self, since_s: float | None = None) -> str:
-        """Its present problem, or one that ended after this time; by default, just now."""
+        """Return the tunnel's present problem, or one that ended after this time; by default, just now."""
         has_recovered = self._recovered_s > (since_s or time.monotonic() - RECENT_FAILURE_WINDOW_S)
         return self.problem or (f"the SSH tunnel through {self.name} was interrupted" if has_recovered else "")
 

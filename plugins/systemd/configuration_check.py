@@ -105,7 +105,7 @@ class UnitConfigurationTest:
         return api.Verification(None, f"{self._unit}: {effect}", "start or restart the node")
 
     async def list_files(self) -> list[str]:
-        """Its configuration and what that includes, with wildcards."""
+        """Return the program's configuration files and what they include, with wildcards."""
         files = [join(self.start.directory, file) for file in self._test.files]
         folder = join(self.start.directory, self._test.include_folder)
         self._files = self._files or await list_loaded_files(self._commands, files, folder)

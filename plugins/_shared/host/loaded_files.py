@@ -29,7 +29,7 @@ async def search_files(commands: CommandRunner, files: Sequence[str], pattern: s
 
 
 async def list_loaded_files(commands: CommandRunner, files: Sequence[str], include_folder: str) -> list[str]:
-    """These files and what they include, with wildcards, as far as this user may read them. Raises ReadError."""
+    """Return these files and what they include, with wildcards, as far as this user may read. Raises ReadError."""
     found = list(files)
     for _ in range(MAX_INCLUDE_DEPTH):
         output = await search_files(commands, files, f"{DIRECTIVES}|extension")

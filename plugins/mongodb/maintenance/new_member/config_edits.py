@@ -19,7 +19,7 @@ Changes = Mapping[str, str | None]
 
 PLAIN_VALUE_PATTERN = re.compile(r"[\w/][\w/.,-]*", re.ASCII)
 SSL_NAME_BY_TLS_NAME = {"certificateKeyFile": "PEMKeyFile", "certificateKeyFilePassword": "PEMKeyPassword"}
-"""The settings that have another name in `net.ssl`, which mongod still reads and prints as `net.tls`."""
+"""The settings that have another name in `net.ssl`. mongod still reads that, and prints it as `net.tls`."""
 
 
 def plan_edits(text: str, changes: Changes) -> list[tuple[str, str]]:
