@@ -398,22 +398,21 @@ class Session(Monitor):
             tasks = list_tasks(runbook, values, snapshot)
             await self.readiness.update({name for task in tasks for name in task.nodes})
             snapshot = replace(snapshot, reboot_reports=self.readiness.reports)
-        unloaded = self._read_unloaded_files() if runbook.has_copies else ()
+        unloaded = await self._read_unloaded_files() if runbook.has_copies else ()
         predict = partial(
             dry_run, runbook, values, planner=self.plan_on_snapshot, progress=progress, unloaded_files=unloaded
         )
         return await inspect_and_predict(self.poller, snapshot, predict)
 
-    def _read_unloaded_files(self) -> set[Place]:
+    async def _read_unloaded_files(self) -> set[Place] | None:
         """Return the files that a run has copied, but whose program may not have loaded them yet.
 
-        The result is empty if the journal cannot be read: a run reports that.
-
-        The result is empty if the journal cannot be read: a run reports that.
+        None if they are unknown. A run reports a journal that cannot be read.
         """
+        await self.team.refresh()
         with suppress(JournalError), open_for_reading(self._state_dir, self.journal) as journal:
-            return read_unloaded_files(journal, self.snapshot)
-        return set()
+            return read_unloaded_files(journal, self.team, self.snapshot)
+        return None
 
     def find_required_confirmation(self, plan: Plan, interrupted_run: str = "") -> RequiredConfirmation:
         """What a person must type to start this plan now, or to continue the interrupted run that it belongs to."""

@@ -4,21 +4,22 @@
 2. The stages of a target are a *deployment* if they only copy files, make processes load them, and test the result.
 3. A deployment whose files are all unchanged is omitted, so that no server leaves for it. It is not omitted if the
    files may be in place without being loaded: the server is out of service, its application is older than a file, an
-   earlier run has copied a file and not completed its target, or this run has copied there for another target.
+   earlier run of anyone has copied a file and not completed its target, or this run has copied it for another target.
 4. At the end of the run, the files of each deployment must still equal their sources.
 
 Example: `maint`, `copy`, `restart`, `ready` is a deployment. With a further command that fetches a release, it is none.
 """
 
 import zlib
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from datetime import datetime
 from itertools import takewhile
 
 from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
 from console.base.values.text import inflect, join_names
-from console.change.actions.nodes.copy_file import make_copy_question
+from console.change.actions.nodes.copy_file import COPY_NAME, get_copied_path, make_copy_question
 from console.change.journal import Journal
 from console.change.journal.past_changes import MAX_RECORDS
 from console.change.journal.stage_numbers import get_rolled_back_key
@@ -31,6 +32,8 @@ from console.change.runbook.tables import StageTable
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.snapshot.questions import ApplicationStartQuestion, CopyQuestion, Question
+from console.watch.team.board import TeamBoard
+from console.watch.team.summaries import ChangeSummary, SharedRun
 
 STARTING_ACTIONS = ("restart", "start")
 DEPLOYMENT_ACTIONS = (*STARTING_ACTIONS, "reload", "rotate-certificates", "drain", "maint", "ready", "stop")
@@ -100,15 +103,19 @@ def find_copy_refusal(
     return None
 
 
-def read_unloaded_files(journal: Journal | None, snapshot: Snapshot) -> set[Place]:
+def read_unloaded_files(journal: Journal | None, team: TeamBoard, snapshot: Snapshot) -> set[Place] | None:
     """The files that a run has copied, after which no run has completed the stages of their target (rule 3).
 
-    No host shows whether a reload or a command has loaded a file. Raises JournalError.
+    No host shows whether a reload or a command has loaded a file. None if the runs of colleagues are unknown.
+    Raises JournalError.
     """
+    if team.unread_reason:
+        return None
     records = (*journal.read_unfinished_run_records(), *journal.read_newest(MAX_RECORDS)) if journal else ()
     record_by_number = {record.seq: record for record in records}
     runs = list_runbook_runs(record_by_number[number] for number in sorted(record_by_number))
     places = set[Place]()
+    loaded_since: dict[Place, datetime] = {}
     for run in runs:
         if run.cluster != snapshot.cluster or not run.runbook.has_copies or run.result is Outcome.ROLLED_BACK:
             continue
@@ -118,11 +125,24 @@ def read_unloaded_files(journal: Journal | None, snapshot: Snapshot) -> set[Plac
             nodes = [node for key, node in run.action_run_ids if key == copy.key]
             outcomes = {run.stage_outcomes.get(task.key) for task in list_target_tasks(run.runbook, copy) or [copy]}
             if outcomes <= {"done", "left out"} and not run.is_rolling_back:
-                loaded = nodes or copy.list_action_targets(snapshot)
-                places -= {(get_machine_name(snapshot.nodes, node), path) for node in loaded}
+                targets = nodes or copy.list_action_targets(snapshot)
+                loaded = {(get_machine_name(snapshot.nodes, node), path) for node in targets}
+                places -= loaded
+                loaded_since |= dict.fromkeys(loaded, run.started_at)
             else:
                 places |= {(get_machine_name(snapshot.nodes, node), path) for node in nodes}
+    for copied in _list_open_copies(team.list_runs_of_others()):
+        place = get_machine_name(snapshot.nodes, copied.target), get_copied_path(copied.title)
+        if place not in loaded_since or loaded_since[place] < copied.at:
+            places.add(place)
     return places
+
+
+def _list_open_copies(runs: Iterable[SharedRun]) -> Iterator[ChangeSummary]:
+    """All copies of those that are neither done nor rolled back, because a summary does not say which are loaded."""
+    for run in runs:
+        if run.main_change.outcome not in (Outcome.DONE, Outcome.ROLLED_BACK):
+            yield from (change for change in run.changes if change.action == COPY_NAME)
 
 
 def explain_needless_deployment(
@@ -130,14 +150,15 @@ def explain_needless_deployment(
     task: StageTask,
     snapshot: Snapshot,
     progress: RunbookProgress | None,
-    unloaded_files: Collection[Place],
+    unloaded_files: Collection[Place] | None,
 ) -> str | None:
     """Why all stages of a target are omitted by rule 3; None if they are not, and for any stage but the first."""
     questions = _list_copy_questions(list_early_copies(runbook, task), snapshot, progress)
     if not questions or not all(_only_deploys(each.stage) for each in list_target_tasks(runbook, task)):
         return None
     places = {(get_machine_name(snapshot.nodes, question.node), question.path) for question in questions}
-    if not places.isdisjoint(unloaded_files) or (progress and _has_begun(progress, task, places, snapshot)):
+    may_be_unloaded = unloaded_files is None or not places.isdisjoint(unloaded_files)
+    if may_be_unloaded or (progress and _has_begun(progress, task, places, snapshot)):
         return None
     servers = filter(None, map(snapshot.find_app_server, task.nodes))
     if any(not server.admin_states <= {Admin.READY} for server in servers):

@@ -127,7 +127,7 @@ def dry_run(
     snapshot: Snapshot,
     planner: PlanFactory,
     progress: RunbookProgress | None = None,
-    unloaded_files: Collection[Place] = (),
+    unloaded_files: Collection[Place] | None = (),
 ) -> tuple[DryRunStage, ...]:
     """Every stage in order. None is reached after a refused one, but those with a refusal of their own are named.
 
@@ -237,7 +237,7 @@ def _predict_stages(
     snapshot: Snapshot,
     planner: PlanFactory,
     progress: RunbookProgress | None,
-    unloaded_files: Collection[Place],
+    unloaded_files: Collection[Place] | None,
 ) -> Iterator[DryRunStage]:
     """A refused plan is assumed to succeed. Without a plan, the stages that build on it cannot be predicted."""
     refusals = set[str]()
@@ -282,7 +282,7 @@ def _predict_with_copies(
     snapshot: Snapshot,
     planner: PlanFactory,
     progress: RunbookProgress | None,
-    unloaded_files: Collection[Place],
+    unloaded_files: Collection[Place] | None,
 ) -> Iterator[Prediction]:
     """Like `_predict_with_reboot`, with what the files of a target mean for its first stage."""
     hosts = (each for copy in list_early_copies(runbook, task) for each in list_host_questions(copy, snapshot))

@@ -22,6 +22,7 @@ from console.cluster.snapshot import Node
 
 MAX_CELL_LENGTH = 1000
 COLUMNS = ("packages", "files", "reboot", "out of service")
+RESTORED_NOTE = " (restored)"
 
 
 class MachineRow(Immutable, kw_only=True):
@@ -46,6 +47,7 @@ class MachineWork(msgspec.Struct, kw_only=True):
     updates: events.UpdatesRead | None = None
     reboot: events.RebootJudged | None = None
     files: list[str] = msgspec.field(default_factory=list)
+    """The path of each copy and of each restore; a row has only the newest text for a path."""
     absent_nodes: set[str] = msgspec.field(default_factory=set)
     absent_since: datetime | None = None
     ended_absences_s: list[float] = msgspec.field(default_factory=list)
@@ -75,7 +77,7 @@ class MachineWork(msgspec.Struct, kw_only=True):
         changes = tuple(list_package_changes(self.removed_packages, self.added_packages))
         texts = (
             "; ".join(self._describe_packages(len(changes))),
-            ", ".join(dict.fromkeys(self.files)),
+            ", ".join({text.removesuffix(RESTORED_NOTE): text for text in self.files}.values()),
             self.reboot.message if self.reboot else None,
             self._describe_absence(),
         )

@@ -15,6 +15,7 @@ from console.change.operations.pools.skipped_balancers import drop_balancers
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import WORK_ACTIONS, find_action
 from console.change.runbook.client_use import follows_downtime_rollback
+from console.change.runbook.cluster_state import SERVING_STATE
 from console.change.runbook.commands import list_command_runs
 from console.change.runbook.conditions import HOST_REBOOTED_CONDITION, TARGET_CONDITIONS, URL_CONDITION, find_host
 from console.change.runbook.deployment import list_target_tasks, make_backup_number
@@ -168,8 +169,8 @@ def list_rollbacks(progress: RunbookProgress, records: Sequence[Record], snapsho
             rollbacks.append(changes.pop(0))
         rollbacks.append(work)
     ordered = _move_repeats_after_restores([*rollbacks, *changes], snapshot)
-    replaced = {each.key for each in ordered if each.loads_files and _has_only_restarted(progress, records, each)}
-    ordered = [each for each in ordered if each.task or each.key not in replaced]
+    for repeat in [each for each in ordered if each.task and f"/{REPEAT_KEY} " in each.task.key]:
+        ordered = _replace_with_repeat(progress, records, ordered, repeat)
     ordered += list(_list_returns_of_failed_servers(progress, ordered, snapshot))
     return _complete_deployments(progress, records, ordered, snapshot)
 
@@ -182,14 +183,39 @@ def list_obstructing_restarts(rollbacks: Sequence[PendingRollback], snapshot: Sn
             yield each.run_id
 
 
-def _has_only_restarted(progress: RunbookProgress, records: Sequence[Record], repeat: PendingRollback) -> bool:
-    """Whether its stage was a closed restart that took no node out itself, so that the repeat leaves nothing of it."""
-    run = find_run(records, progress.action_run_ids.get((repeat.key, repeat.nodes[0]), "")) if repeat.nodes else None
-    if run and _is_closed_restart(run):
-        with suppress(PlanDecodeError):
-            *_, before_last, _ = decode_plan(run.stored_plan).steps
-            return bool(before_last.op.stopped_service)  # no return follows its start
+def _replace_with_repeat(
+    progress: RunbookProgress, records: Sequence[Record], rollbacks: Sequence[PendingRollback], repeat: PendingRollback
+) -> list[PendingRollback]:
+    """The rollbacks without the restarts and reloads of which this repeat leaves nothing.
+
+    A closed restart has not returned a server that it has taken out itself, and its repeat keeps that state. So that
+    server returns right afterwards, before another one leaves.
+    """
+    [name] = repeat.nodes
+    ordered = [each for each in rollbacks if each.task or each.leftover or each.nodes != repeat.nodes]
+    run = find_run(records, progress.action_run_ids[repeat.key, name])
+    if run is None or not _is_closed_restart(run):
+        return ordered
+    is_returned = any(each.returns_node and name in each.nodes for each in ordered if each is not repeat)
+    if not (is_returned or _ends_with_start(run)):
+        if progress.first_cluster_state.get("servers", {}).get(name) != SERVING_STATE:
+            return ordered
+        ordered.insert(ordered.index(repeat) + 1, _make_return(repeat.key, name))
+    return [each for each in ordered if each.task or (each.key, each.nodes) != (repeat.key, repeat.nodes)]
+
+
+def _ends_with_start(restart: RunState) -> bool:
+    """Whether its plan has taken no node out, and so returns none."""
+    with suppress(PlanDecodeError):
+        *_, before_last, _ = decode_plan(restart.stored_plan).steps
+        return bool(before_last.op.stopped_service)
     return False
+
+
+def _make_return(key: str, name: str) -> PendingRollback:
+    task = make_action_task(key, ReverseAction(action="ready", target=name), RESTORED_SERVER_KEY)
+    leftover = f"{name} stays out of service"
+    return PendingRollback(key=key, description=f"ready {name}", task=task, nodes=(name,), leftover=leftover)
 
 
 def _is_closed_restart(run: RunState) -> bool:
@@ -289,9 +315,7 @@ def _list_returns_of_failed_servers(
 ) -> Iterator[PendingRollback]:
     """For those that have left after a failed trial, if work on them is reversed and no other rollback returns them."""
     for name, key in progress.failed_servers.items():
-        task = make_action_task(key, ReverseAction(action="ready", target=name), RESTORED_SERVER_KEY)
-        leftover = f"{name} stays out of service"
-        own = PendingRollback(key=key, description=f"ready {name}", task=task, nodes=(name,), leftover=leftover)
+        own = _make_return(key, name)
         is_returned = any(other.returns_node and name in other.nodes for other in rollbacks)
         if not is_returned and any(other.is_work and other.concerns(own, snapshot) for other in rollbacks):
             yield own

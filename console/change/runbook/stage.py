@@ -9,6 +9,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from console.base.system.tasks import run_together
 from console.base.system.waiting import wait_until
 from console.base.values.outcome import Outcome
 from console.change.actions.nodes import copy_file, run_command
@@ -56,6 +57,7 @@ from console.change.runbook.error import (
     StageError,
 )
 from console.change.runbook.failed_trial import TrialRepair
+from console.change.runbook.machine_log import RESTORED_NOTE
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
     DEFAULT_CHOICES,
@@ -212,15 +214,15 @@ class StageRunner:
             return None
         await session.poller.inspect(*(each for copy in copies for each in list_host_questions(copy, session.snapshot)))
         questions = list_first_questions(progress.runbook, task, session.snapshot, progress)
-        snapshot = await self._context.read_cluster(*questions)
+        snapshot, _ = await run_together(self._context.read_cluster(*questions), session.team.refresh())
         if refusal := find_copy_refusal(progress.runbook, task, snapshot, progress):
             raise StageError(refusal)
         return explain_needless_deployment(progress.runbook, task, snapshot, progress, self._unloaded_files)
 
     @cached_property
-    def _unloaded_files(self) -> set[Place]:
+    def _unloaded_files(self) -> set[Place] | None:
         """Read once, because several targets can use the same file. Raises JournalError."""
-        return read_unloaded_files(self._context.journal, self._session.snapshot)
+        return read_unloaded_files(self._context.journal, self._session.team, self._session.snapshot)
 
     async def _omit_target(self, task: StageTask, reason: str) -> AsyncIterator[RunbookEvent]:
         """Leave out all stages of a target with one record, so that no resumed run has only a part of them."""
@@ -686,7 +688,7 @@ class StageRunner:
         if task.stage.runs_command:
             await self.command_folders.remove_recorded()
         if outcome is Outcome.DONE and run.plan.action in copy_file.NAMES:
-            note = " (restored)" if run.plan.action == copy_file.RESTORE_NAME else ""
+            note = RESTORED_NOTE if run.plan.action == copy_file.RESTORE_NAME else ""
             files = (f"{run.plan.parameters['to']}{note}",)
             await self._context.record(events.MachineChanged(stage=task.key, machine=machine, files=files))
         if outcome is not Outcome.DONE or run.stopped_by_guard:

@@ -88,6 +88,9 @@ def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgre
         if start.is_before(worked_at):
             actual = f"{start.name} has run since {format_time(start.started_at)}, and may still have the old files"
             return replace(check, ok=False, actual=actual, fix=f"restart {start.name} on {server}, and retry")
+        if start.doubt:
+            actual = f"not checked: {start.name} has restarted, but {start.doubt}"
+            return replace(check, ok=False, actual=actual, is_warning_only=True)
         return replace(check, actual=f"{start.name} has started after its files changed")
     if _has_restarted(progress, server) and progress.changed_at_by_target[server] >= worked_at:
         return replace(check, actual="restarted after its files changed")

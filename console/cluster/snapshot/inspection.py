@@ -296,6 +296,8 @@ class ApplicationStart(Immutable):
     name: str
     started_at: datetime
     """When it started, by the console's clock. Hosts report whole seconds, so it may have been up to a second later."""
+    doubt: str | None = None
+    """Why another process may answer the requests."""
 
     def is_before(self, moment: datetime) -> bool:
         return self.started_at + timedelta(seconds=1) < moment

@@ -10,6 +10,8 @@ Example: nginx passes requests to gunicorn in shop.service. `unit = "nginx.servi
 import json
 from collections.abc import Collection, Sequence
 
+from msgspec.structs import replace
+
 from console.base.values.text import join_names
 from console.cluster.snapshot import Node
 from console.cluster.snapshot.inspection import ApplicationStart, Verification
@@ -51,18 +53,34 @@ async def verify_application(
     return judge_table(path, node, "service", services), judge_table(path, node, "size", sizes)
 
 
-async def read_application_start(plugins: PluginInstances, node: str, ports: Collection[int]) -> ApplicationStart:
-    """Raises Refused if it is unknown."""
+async def read_application_start(plugins: PluginInstances, node: Node, ports: Collection[int]) -> ApplicationStart:
+    """That of the application itself, also if `service` lacks it. Raises Refused if it is unknown."""
     reader = plugins.host_facts
-    if node not in plugins.shell_name_by_node or not supports(reader, ReadsApplicationStart):
+    if node.name not in plugins.shell_name_by_node or not supports(reader, ReadsApplicationStart):
         raise Refused("its host is not read")
-    services = _list_named_services(plugins.services.get(node))
-    if node in plugins.services and not services:  # its commands may restart a part of a unit, like supervisorctl
+    services = _list_named_services(plugins.services.get(node.name))
+    if node.name in plugins.services and not services:  # its commands may restart a part of a unit, like supervisorctl
         raise Refused("its `service` names no unit or container")
+    doubt = None
     try:
-        return await reader.read_application_start(node, ports, services)
+        if services and services[0].checks_application and supports(reader, ReadsRequestPath):
+            path = await reader.read_request_path(node.name, ports, services)
+            services, doubt = _choose_applications(path, node, services)
+        return replace(await reader.read_application_start(node.name, ports, services), doubt=doubt)
     except ShellError as problem:
         raise Refused(str(problem)) from None
+
+
+def _choose_applications(
+    path: RequestPath, node: Node, named: list[NamedService]
+) -> tuple[list[NamedService], str | None]:
+    """The services whose start counts, and why they may not have the application."""
+    result = judge_table(path, node, "service", named)
+    if result is None or result.is_passed:
+        return named, None
+    if result.is_passed is False and path.applications:
+        return [replace(named[0], plugin=each.plugin, name=each.name) for each in path.applications], None
+    return named, result.detail
 
 
 def judge_table(path: RequestPath, node: Node, table: str, named: Sequence[NamedService]) -> Verification | None:

@@ -55,8 +55,9 @@ class StopInspector:
 
     async def inspect_application_start(self, question: ApplicationStartQuestion) -> Inspection:
         """Raises Refused if that cannot be read."""
-        ports = _list_server_ports(self._get_snapshot(), question.node)
-        start = await read_application_start(self._plugins, question.node, ports)
+        snapshot = self._get_snapshot()
+        node = _require_node(snapshot, question.node)
+        start = await read_application_start(self._plugins, node, _list_server_ports(snapshot, node.name))
         return Inspection(request=question.request, application_start=start)
 
     async def inspect_stop(self, question: StopQuestion) -> Inspection:

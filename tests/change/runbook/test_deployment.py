@@ -26,6 +26,8 @@ from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 
+WITHOUT_MAINT = re.sub(r'.*action = "(maint|ready)".*\n', "", EXAMPLE)
+
 
 @pytest.fixture
 def site(monkeypatch: pytest.MonkeyPatch) -> DeployedFiles:
@@ -88,13 +90,16 @@ async def test_a_rollback_restores_restarts_and_tests_also_the_server_that_has_r
     app1 = [key.rpartition("/")[2] for key in told(moments, "done") if key.startswith("back/1/app1")]
     test = [] if fails_before else ["test again"]
     assert app1 == ["app1 out again", "restore on app1", "repeat for app1", *test, "app1"]
+    assert [moment.message for moment in moments if "cannot be rolled back" in moment.message] == []
+    assert {row.cells["files"] for row in run.progress.machines.list_rows()} == {"/etc/parse/config.json (restored)"}
     assert {state for name in SERVERS for state in world(CLUSTER).get_admin_states(name)} == {Admin.READY}
 
 
 @pytest.mark.virtual_time(step_s=1.0)
 @pytest.mark.parametrize("service_ends", [False, True], ids=["under a process manager", "the service ends"])
+@pytest.mark.parametrize("text", [EXAMPLE, WITHOUT_MAINT], ids=["taken out before", "taken out by the restart"])
 async def test_a_file_with_which_the_application_cannot_start_is_rolled_back(
-    tmp_path: Path, site: DeployedFiles, monkeypatch: pytest.MonkeyPatch, service_ends: bool
+    tmp_path: Path, site: DeployedFiles, monkeypatch: pytest.MonkeyPatch, service_ends: bool, text: str
 ) -> None:
     look, turn = MemoryHealth.look, MemoryService.turn
 
@@ -114,7 +119,7 @@ async def test_a_file_with_which_the_application_cannot_start_is_rolled_back(
     monkeypatch.setattr(MemoryService, "turn", turn_and_end)
     operator = Says(solved=lambda question: Answer(choice="unwind" if "unwind" in question.choices else "stop"))
     async with open_console(tmp_path, "ann") as session:
-        run, _ = await deploy(session, write_example(tmp_path), operator)
+        run, _ = await deploy(session, write_example(tmp_path, text), operator)
         assert not session.list_unfinished_runs(), [each.problem for each in operator.problems]
     assert (run.progress.outcome, set(run.progress.state_by_machine.values())) == ("unwound", {"as before"})
     assert site.files == site.loaded == dict.fromkeys(SERVERS, OLD)
@@ -151,15 +156,17 @@ async def test_a_source_that_changes_is_confirmed_again_and_the_run_is_incomplet
     assert "/etc/parse/config.json on app1 differs from" in moments[-1].message
 
 
+@pytest.mark.parametrize("user", ["ann", "bob"])
 async def test_a_file_that_a_stopped_run_has_copied_is_loaded_by_the_next_one(
-    tmp_path: Path, site: DeployedFiles
+    tmp_path: Path, site: DeployedFiles, user: str
 ) -> None:
     site.files["app2"] = site.files["app3"] = NEW
-    runbook = write_example(tmp_path, re.sub(r'.*action = "(maint|ready)".*\n', "", EXAMPLE))
+    runbook = write_example(tmp_path, WITHOUT_MAINT)
     async with open_console(tmp_path, "ann") as session:
         operator = Says(lambda task: task.stage.action != "restart")
         stopped, _ = await followed(await RunbookRun.start(session, operator, runbook, {}, "a test"))
         assert (stopped.progress.outcome, site.log) == ("stopped", ["copy app1"])
+    async with open_console(tmp_path, user) as session:
         before = await session.read_and_dry_run(runbook, {})
         run, _ = await deploy(session, runbook, Says())
         after = await session.read_and_dry_run(runbook, {})

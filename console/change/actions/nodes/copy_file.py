@@ -55,6 +55,11 @@ def _make_backup_question(target: str, parameters: Mapping[str, ParameterValue])
     return BackupQuestion(target, str(parameters["to"]), int(parameters[BACKUP_PARAMETER]))
 
 
+def get_copied_path(title: str) -> str:
+    """The path in the title of a copy, which is all that the summary of a colleague's run has."""
+    return title.removeprefix("Copy ").rpartition(" on ")[0]
+
+
 def plan_copy(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Raises PlanError."""
     if not snapshot.find_node(target):

@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from msgspec.structs import replace
 from console import api
 from console.base.values.outcome import Outcome
 from console.cluster.snapshot.node import ServicePart
+from console.cluster.snapshot.questions import ApplicationStartQuestion
 from console.ports.protocols.request_path import NamedService, PathService, RequestPath
 from console.session import Session
 from plugins.memory.nodes import MemoryNodeResizer, MemoryService
@@ -27,7 +29,7 @@ PATH = RequestPath(
 
 @asynccontextmanager
 async def open_site(
-    state_dir: Path, unit: str, *, left: tuple[int, ...] = (), checks_application: bool = True
+    state_dir: Path, unit: str, *, left: tuple[int, ...] = (), checks_application: bool = True, path: RequestPath = PATH
 ) -> AsyncIterator[Session]:
     """nginx passes the requests of each server to shop.service. `service` and `size` name this unit."""
     named = NamedService(plugin="systemd", name=unit, checks_application=checks_application)
@@ -45,7 +47,10 @@ async def open_site(
         return replace(await look_at_size(self), subject=unit)
 
     async def read_path(node: str, ports: Collection[int], services: Sequence[NamedService]) -> RequestPath:
-        return PATH
+        return path
+
+    async def read_start(node: str, ports: Collection[int], services: Sequence[NamedService]) -> api.ApplicationStart:
+        return api.ApplicationStart(services[0].name, datetime.now(UTC))
 
     with pytest.MonkeyPatch.context() as patch:
         for plugin, look in ((MemoryService, read_service), (MemoryNodeResizer, read_size)):
@@ -54,6 +59,7 @@ async def open_site(
         async with memory_session(state_dir) as (session, world):
             world.supports_live_resize = True
             patch.setattr(session.plugins.host_facts, "read_request_path", read_path, raising=False)
+            patch.setattr(session.plugins.host_facts, "read_application_start", read_start, raising=False)
             yield session
 
 
@@ -78,6 +84,23 @@ async def test_the_check_can_be_turned_off_and_is_not_made_for_a_member(tmp_path
         assert not (await read_plan(session, "restart", "app1")).blocking_checks
     async with open_site(tmp_path, "mongod.service") as session:
         assert not (await read_plan(session, "restart", "db2")).blocking_checks
+
+
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        (PATH, ("shop.service", None)),
+        (replace(PATH, applications=(), doubt="its socket is unknown"), ("nginx.service", "its socket is unknown")),
+    ],
+)
+async def test_the_start_of_the_web_server_is_not_taken_for_that_of_the_application(
+    tmp_path: Path, path: RequestPath, expected: tuple[str, str | None]
+) -> None:
+    question = ApplicationStartQuestion("app1")
+    async with open_site(tmp_path, "nginx.service", path=path) as session:
+        await session.poller.inspect(question)
+        start = session.snapshot.get_inspection(question).application_start
+    assert (start.name, start.doubt) == expected
 
 
 async def test_a_restart_names_its_units_and_their_new_processes(tmp_path: Path) -> None:
