@@ -79,7 +79,10 @@ class CopyWait:
         self._require_member(snapshot)
 
     def _require_member(self, snapshot: Snapshot) -> None:
-        """Rule 2. Raises MemberLeft, also if this console has missed the removal, and only sees the new addition."""
+        """Raise MemberLeft if the member was removed (rule 2).
+
+        That includes a removal that this console has missed, so that it only sees the new addition.
+        """
         run = self._run
         name = run.plan.target
         if run.stopped_by or not (snapshot.replica_set.is_known and snapshot.replica_set.primary):

@@ -122,7 +122,10 @@ class StepProver:
         return await self._prove(number, wait, reader, WaitProgress(self._run, number))
 
     async def finish_requests(self, number: int) -> str:
-        """Before the stop of a server that may have had traffic again, repeat the wait; return what is left then."""
+        """Repeat the wait for sessions before a server that may have had traffic again is stopped.
+
+        Return what is left then.
+        """
         waits = [step for step in self._run.plan.steps[:number] if step.proof.waits_for_sessions]
         wait = waits[-1] if waits else self._plan_wait(self._run.plan.steps[number - 1].timeout_s)
         if wait is None:

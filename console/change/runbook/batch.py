@@ -71,7 +71,10 @@ def _quote(text: str) -> str:
 
 
 def _make_field(parameter: Parameter) -> tuple[str, str]:
-    """Default and description, as in the form for one target; `0: unchanged` becomes an empty field."""
+    """Return a parameter's default and description, as in the form for one target.
+
+    `0: unchanged` becomes an empty field.
+    """
     default = parameter.format_value(parameter.default)
     description = parameter.hint or ", ".join(parameter.choices) or parameter.description
     if parameter.default_description or parameter.propose_value:

@@ -22,12 +22,12 @@ PLACE_BY_ROLE = {"balancer": "on the load balancers", "app": "on the servers"}
 
 
 def get_tls_role(snapshot: Snapshot) -> str:
-    """Empty if it is unknown."""
+    """Return the role on which the TLS of clients ends, `balancer` or `app`; empty if it is unknown."""
     return snapshot.get_inspection(TlsEndQuestion()).tls_role
 
 
 def get_served_fingerprint(snapshot: Snapshot, name: str) -> str:
-    """Empty if it is unknown."""
+    """Return the fingerprint of the certificate that a node serves; empty if it is unknown."""
     return next(iter(snapshot.get_inspection(ServedCertificateQuestion(name)).fingerprints), "")
 
 

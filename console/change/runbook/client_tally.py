@@ -17,7 +17,7 @@ class ClientTally:
     """Adds up the periods of a run. Those between its changes count too: an election can fall into one."""
 
     def __init__(self, first_reading: ServiceReading, earlier: ClientImpact | None = None) -> None:
-        """`earlier` has the requests from the start of a resumed run until the first reading."""
+        """Begin at the first reading. `earlier` has the requests from the start of a resumed run until then."""
         self._earlier = earlier or ClientImpact()
         self._first_reading = first_reading
         self._last_reading = first_reading

@@ -35,17 +35,17 @@ RETURNING_ACTIONS = ("ready", "add-server")
 
 
 class ClientUse(Immutable, kw_only=True):
-    """Without either field, no client has used the result."""
+    """Whether clients have used the result of a stage. Without either field, they have not."""
 
     is_certain: bool = False
     doubt: str = ""
-    """Why it is unknown."""
+    """Why it is unknown whether they have."""
 
 
 def read_client_use(
     journal: Journal, progress: RunbookProgress, key: str, snapshot: Snapshot, shared_runs: Iterable[SharedRun]
 ) -> ClientUse:
-    """For the manual stage with this key. Raises JournalError."""
+    """Return whether clients have used the result of the manual stage with this key. Raises JournalError."""
     if _has_absent_node_returned(progress, read_change_records(journal, progress), key, snapshot):
         return ClientUse(is_certain=True)
     first_key = _find_first_stage_of_downtime(progress, key)
@@ -71,7 +71,10 @@ def _judge_counters(states: Sequence[ClusterState | None]) -> ClientUse:
 
 
 def _has_new_process_served(before: ClusterState | None, after: ClusterState | None) -> bool:
-    """A new process counts from zero, or else it has taken over exactly the counters of the former one."""
+    """Whether a restarted load balancer has counted a success.
+
+    A new process counts from zero, or else it has taken over exactly the counters of the former one.
+    """
     old_counters = (before.counters if before else None) or {}
     for name, new in ((after.counters if after else None) or {}).items():
         old = old_counters.get(name)
@@ -93,7 +96,7 @@ def follows_downtime_rollback(progress: RunbookProgress, key: str) -> bool:
 
 
 def _find_first_stage_of_downtime(progress: RunbookProgress, key: str) -> str:
-    """The first one with a rollback, of the downtime in which this stage lies; empty if it lies in none."""
+    """Return the key of the first stage with a rollback in the downtime of this stage; empty if it lies in none."""
     is_in_downtime = False
     first_key = ""
     for reached in progress.reached_stages[: progress.reached_stages.index(key) + 1]:

@@ -26,11 +26,11 @@ from console.cluster.snapshot import (
 SERVING_STATE = "serves"
 BALANCER_UP_STATE = "answers"
 HEALTHY_STATES = (SERVING_STATE, BALANCER_UP_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
-"""A change to any other state is reported."""
+"""The states of a node that works. A change to any other state is reported."""
 MISSING_STATE = "missing"
 UNPOOLED_STATE = "in no pool"
 STALE_STATE = "no fresh data"
-"""The node worked when it was last read, but that is too long ago."""
+"""The state of a node that worked when it was last read, which is too long ago."""
 STATE_LABELS: Mapping[str, str] = {
     SERVING_STATE: "serving",
     BALANCER_UP_STATE: "up",
@@ -68,7 +68,7 @@ class NodeState(Immutable):
         return Admin.READY if self.word in (SERVING_STATE, STALE_STATE) else self.word, self.has_weight
 
     def describe(self) -> str:
-        """As the end of a sentence."""
+        """Return the state as the end of a sentence."""
         if self.word == Admin.READY and self.health is Health.UNKNOWN and self.has_weight:
             return "in an unknown state"
         label = "in different states in its backends" if "/" in self.word else STATE_LABELS.get(self.word, self.word)

@@ -30,16 +30,16 @@ JOINING_PROGRAM_PATTERN = re.compile(
     r"(?<![\w.-])(?:[\w-]*ssh|slogin|pdsh|clush|eval|watch|parallel|sg|tmux)(?![\w./-])"
 )
 COPYING_PROGRAMS = ("scp", "rsync")
-"""The shell of the other host may read a path after `host:`."""
+"""The programs for which the shell of the other host may read a path after `host:`."""
 SCRIPT_OPTION_PATTERN = re.compile(r"-[A-Za-z]*c|--(?:session-)?command=?")
 BRACE_PROGRAM_PATTERN = re.compile(r"\b(?:[gmn]?awk|[jy]q|sed|perl)\b")
-"""Their own languages have names in braces, as in `{print}`."""
+"""Matches the programs whose own languages have names in braces, as in `{print}`."""
 SCRIPT_EXAMPLE = """["sh", "-c", 'cat "$1"', "sh", "{%s}"]"""
 OPERATOR_CHARACTERS = ";&|<>\n"
 
 
 def format_value(value: ParameterValue) -> str:
-    """A whole number has no decimals, so that an action or a program accepts it where it expects one."""
+    """Return a value as text. A whole number has no decimals, so that it is accepted where one is expected."""
     return str(int(value) if isinstance(value, float) and value.is_integer() else value)
 
 
@@ -53,7 +53,7 @@ def split_command(line: str) -> tuple[str, ...]:
 
 
 def check_template(words: Sequence[str]) -> None:
-    """Raises ValueError with the fix unless the runbook itself names the program (rule 1)."""
+    """Raise ValueError with the fix unless the runbook itself names the program (rule 1)."""
     _check_words(words)
     if WORD_PLACEHOLDER_PATTERN.search(words[0]):
         raise ValueError('the program cannot come from a parameter; for a whole command, use type = "command"')
@@ -93,7 +93,10 @@ def _fill_word(word: str, texts: Mapping[str, str]) -> str:
 
 
 def _check_value(before: Sequence[str], placeholder: re.Match[str], texts: Mapping[str, str]) -> None:
-    """Raises ValueError by rules 2 and 3 for one value, in the word that follows those `before`."""
+    """Raise ValueError if a shell may read this value, or it could become an option (rules 2 and 3).
+
+    `before` are the words before the one that has it.
+    """
     name = placeholder[1]
     word = placeholder.string
     character = SHELL_CHARACTER_PATTERN.search(texts[name])
@@ -114,7 +117,7 @@ def _check_value(before: Sequence[str], placeholder: re.Match[str], texts: Mappi
 
 
 def _may_shell_read(before: Sequence[str], placeholder: re.Match[str]) -> bool:
-    """Whether rule 2 applies to this place."""
+    """Whether a shell may read a value at this place (rule 2)."""
     beginning = placeholder.string[: placeholder.start()]
     is_remote_path = ":" in beginning and any(PurePosixPath(word).name in COPYING_PROGRAMS for word in before)
     if _has_shell_characters(placeholder.string) or is_remote_path or JOINING_PROGRAM_PATTERN.search(" ".join(before)):

@@ -29,7 +29,7 @@ HEADER_PATTERN = re.compile(rf"(?i)(?:authorization|cookie): ?(?:\w+[ =])?{re.es
 
 
 def check_no_secret(command: str) -> None:
-    """Raises ValueError with the fix. Its message has the command with the secret masked."""
+    """Raise ValueError with the fix if the command seems to have a secret, which its message masks."""
     text = _remove_harmless_parts(command)
     masked = hide_secrets(mask_command(text, list_secret_values()))
     has_known_secret = any(secret in command for secret in list_secret_values() if secret)
@@ -55,5 +55,5 @@ def _join_lines(command: str) -> str:
 
 
 def _remove_quotes(text: str) -> str:
-    """The masking of a value may take the quotes and the operator that touch it."""
+    """Return the text without quotes and operators, because the masking of a value may take those that touch it."""
     return re.sub(r"""["';&|)]""", "", text)

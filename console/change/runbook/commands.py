@@ -29,19 +29,19 @@ from console.cluster.snapshot.questions import CommandHostQuestion, CommandState
 
 
 def list_host_questions(task: StageTask, snapshot: Snapshot) -> list[CommandHostQuestion]:
-    """What must be read for rule 1; nothing for other stages."""
+    """Return the questions whether the console may work on the hosts of a stage (rule 1); none for other stages."""
     if not task.stage.works_on_host:
         return []
     return [run_command.make_question(target, task.parameters) for target in task.list_action_targets(snapshot)]
 
 
 def is_lab(snapshot: Snapshot) -> bool:
-    """As far as the hosts were asked for a command."""
+    """Whether the cluster is a lab, as far as the hosts have said so when asked for a command."""
     return any(inspection.command_host and inspection.command_host.is_lab for inspection in snapshot.inspections)
 
 
 def convert_to_manual_task(task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None) -> StageTask:
-    """The task for the operator by rules 1 and 2, or else the same one."""
+    """Return a manual task if the console must leave this one to the operator (rules 1 and 2), or else the same one."""
     reason = _find_refusal(task, snapshot, progress) if task.stage.works_on_host else ""
     if not reason:
         return task
@@ -73,7 +73,7 @@ def _find_refusal(task: StageTask, snapshot: Snapshot, progress: RunbookProgress
 
 
 def warn_of_shared_values(task: StageTask, snapshot: Snapshot, progress: RunbookProgress) -> str:
-    """Rule 3; empty if it does not apply."""
+    """Return the warning that a command has texts from another operator's run (rule 3); empty if it has none."""
     names = [parameter.name for parameter in _list_shared_parameters(task, progress)]
     if progress.was_taken_over and task.target and not find_machine(snapshot.nodes, task.target):
         names.append(TARGET_PARAMETER)
@@ -81,7 +81,10 @@ def warn_of_shared_values(task: StageTask, snapshot: Snapshot, progress: Runbook
 
 
 def _list_shared_parameters(task: StageTask, progress: RunbookProgress) -> Iterator[ParameterTable]:
-    """Those of its command whose values the own copy of the runbook neither has nor limits to a few."""
+    """Yield the parameters of a command that only the shared run decides, after a takeover.
+
+    The own copy of the runbook neither has their values, nor limits them to a few.
+    """
     command = task.stage.command
     words = [command] if isinstance(command, str) else command
     used = set(list_word_parameters([task.stage.on, task.stage.folder, *words]))
@@ -101,12 +104,12 @@ def decode_start(run: RunState) -> CommandStarted | None:
 
 
 def list_start_questions(runs: Iterable[RunState]) -> list[CommandStateQuestion]:
-    """What must be read for rule 4: only its machine knows of a start that the journal has not confirmed."""
+    """Return the questions whether commands have started (rule 4): only the machine knows of an unconfirmed start."""
     return [start.question for run in runs if not run.verified_step_count and (start := decode_start(run))]
 
 
 def warn_of_earlier_start(run: RunState, snapshot: Snapshot) -> str:
-    """The warning of rule 4 for the earlier run of a command; empty if that has not started it."""
+    """Return the warning that an earlier run has, or may have, started the command (rule 4); empty if it has not."""
     ending = run.message.removesuffix(".")
     if run.verified_step_count:
         return f"This command has been started before: {ending}."

@@ -37,7 +37,7 @@ TargetCondition = Callable[[Snapshot, str, str], Check]
 
 
 def _describe_count(snapshot: Snapshot, total: int, unhealthy: Mapping[str, str]) -> str:
-    """`2 of 3; missing: app1`, from the text for each unhealthy node. With old data there is no number."""
+    """Return a text such as `2 of 3; missing: app1`, from one for each unhealthy node. Old data gives no number."""
     stale = [name for name in list_stale_nodes(snapshot) if name in unhealthy]
     missing = ", ".join(text for name, text in unhealthy.items() if name not in stale)
     count = f"{STALE_STATE} on {join_names(stale)}" if stale else f"{total - len(unhealthy)} of {total}"
@@ -59,7 +59,7 @@ def _check_servers(snapshot: Snapshot) -> Check:
 
 
 def _check_remaining_servers(snapshot: Snapshot) -> Check:
-    """Without the servers that have died: no repair of the replica set brings them back."""
+    """Check that all servers serve, except those that have died: no repair of the replica set brings them back."""
     lost = [server.name for server in snapshot.app_servers if server.entries and _has_died(snapshot, server)]
     remaining = tuple(server for server in snapshot.app_servers if server.name not in lost)
     check = _check_servers(replace(snapshot, app_servers=remaining))
@@ -67,7 +67,7 @@ def _check_remaining_servers(snapshot: Snapshot) -> Check:
 
 
 def _has_died(snapshot: Snapshot, server: AppServer) -> bool:
-    """Its process is gone, or its host is silent too. A server that only waits for its database has not died."""
+    """Whether the server's process is gone, or its host is silent too. One that waits for its database has not died."""
     code = classify(server.reason).code
     node = snapshot.find_node(server.name)
     is_silent = server.health is Health.UNKNOWN or code is ReasonCode.NO_ANSWER
@@ -89,7 +89,10 @@ def _check_members(snapshot: Snapshot) -> Check:
 
 
 def _check_own_members(snapshot: Snapshot, target: str, boot_id: str) -> Check:
-    """Only those of this machine: its other roles are needed all the more while another machine is lost."""
+    """Check that the members of this machine replicate.
+
+    No others count: the machine's other roles are needed all the more while another machine is lost.
+    """
     machine = find_machine(snapshot.nodes, target)
     members = [member for member in list_configured_members(snapshot) if machine and member.name in machine.node_names]
     faults = [f"{member.name}: {fault}" for member in members if (fault := describe_member_fault(member))]
@@ -128,7 +131,10 @@ def _check_member_redundancy(snapshot: Snapshot) -> Check:
 
 
 def _check_no_spare_beside_arbiter(snapshot: Snapshot) -> Check:
-    """In such a set, the plan of each stop names what waits meanwhile, and needs the name of the cluster."""
+    """Check that the replica set has an arbiter in place of a spare member.
+
+    In such a set, the plan of each stop names what waits meanwhile, and needs the name of the cluster.
+    """
     has_no_spare = has_no_spare_beside_arbiter(snapshot.replica_set)
     actual = "an arbiter, and no spare member with data" if has_no_spare else "no arbiter, or a spare member with data"
     return Check(name="replica set", ok=has_no_spare, actual=actual, expected="an arbiter in place of a spare member")
@@ -193,7 +199,7 @@ def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
 
 
 def check_restart_is_impossible(snapshot: Snapshot, target: str, boot_id: str = "") -> Check:
-    """It passes if only a person can restart the service of this node."""
+    """Check that only a person can restart the service of this node."""
     node = snapshot.find_node(target)
     reason = "the cluster file has no `service` for it"
     if node and node.has_service:
@@ -243,7 +249,7 @@ CONDITIONS: Mapping[str, Condition] = {
     "a member may be lost": _check_member_redundancy,
     "an app server may be lost": _check_server_redundancy,
 }
-"""By the name that runbooks use; the last two are the older names of `one … can fail`."""
+"""The conditions on the whole cluster, by their names in runbooks. The last two are older names of `one … can fail`."""
 HOST_ANSWERS_CONDITION = "the host answers"
 HOST_REBOOTED_CONDITION = "the host was rebooted"
 NEW_FILES_CONDITION = "its files have a new certificate"
@@ -252,9 +258,9 @@ CERTIFICATE_CONDITIONS: Mapping[str, TargetCondition] = {
     NEW_FILES_CONDITION: certificates.check_new_files,
     NEW_CERTIFICATE_CONDITION: certificates.check_served_certificate,
 }
-"""These take the fingerprint of the old certificate in place of the boot ID."""
+"""The conditions on a target's certificate. They take the fingerprint of the old one in place of the boot ID."""
 UNPREDICTABLE_CONDITIONS = (IDLE_CONDITION, *CERTIFICATE_CONDITIONS)
-"""They hold only after manual work, so a dry run cannot test them."""
+"""The conditions that hold only after manual work, so that a dry run cannot test them."""
 TARGET_CONDITIONS: Mapping[str, TargetCondition] = {
     HOST_ANSWERS_CONDITION: _check_host,
     HOST_REBOOTED_CONDITION: _check_rebooted,
@@ -269,9 +275,9 @@ URL_CONDITION = "the URL answers"
 SAME_SERIES_CONDITION = "its members keep their series"
 RESTARTED_CONDITION = "its application has restarted"
 WORK_CONDITIONS = (URL_CONDITION, SAME_SERIES_CONDITION, RESTARTED_CONDITION)
-"""See work_conditions.py."""
+"""The conditions that test the result of a runbook's work; see work_conditions.py."""
 LOOP_CONDITIONS = (*TARGET_CONDITIONS, SAME_SERIES_CONDITION, RESTARTED_CONDITION)
-"""All that exist only within an `each`."""
+"""All conditions that exist only within an `each`."""
 VERSION_PARAMETER = "version"
 UPGRADE_PATH_CONDITION = "the upgrade path is supported"
 MEMBER_UPGRADED_CONDITION = "the member runs the version"
@@ -281,7 +287,7 @@ VERSION_CONDITIONS: Mapping[str, Callable[[Snapshot, str, str], Check]] = {
     MEMBER_UPGRADED_CONDITION: check_member_version,
     ALL_UPGRADED_CONDITION: lambda snapshot, target, version: check_all_versions(snapshot, version),
 }
-"""Only in a runbook with the parameter `version`; they take the current target, and the value of that parameter."""
+"""The conditions of a runbook with the parameter `version`. They take the current target, and that value."""
 
 
 def list_condition_questions(

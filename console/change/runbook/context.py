@@ -31,7 +31,7 @@ MAX_REPEATED_READS = 3
 
 
 class RunbookContext(Immutable):
-    """Writes each event to the journal before it takes effect."""
+    """What all parts of one runbook run share. It writes each event to the journal before that takes effect."""
 
     session: RunbookSession
     operator: Operator
@@ -52,7 +52,7 @@ class RunbookContext(Immutable):
         return await self._replace_old_answers(await self.session.refresh())
 
     async def read_states(self) -> Snapshot:
-        """For a caller that needs only the states of servers, members and load balancers.
+        """Read the cluster for a caller that needs only the states of servers, members and load balancers.
 
         In a planned downtime, clients wait for each read. So hosts, files and probes are then left out.
         """
@@ -96,7 +96,10 @@ class RunbookContext(Immutable):
         return self.progress.targets[key]
 
     async def _select_tls_targets(self, key: str, selector: str, only: str) -> None:
-        """Raises RunStopped if they are unknown, or the run would be done without a renewal."""
+        """Choose and record the nodes on which TLS ends, with their present certificates.
+
+        Raises RunStopped if they are unknown, because the run would otherwise be done without a renewal.
+        """
         snapshot = await self.read_cluster(TlsEndQuestion())
         if not (check := check_tls_end(snapshot)).ok:
             raise RunStopped(check.describe())
@@ -146,7 +149,7 @@ def describe_running_runbook(session: RunbookSession) -> str:
 
 
 def check_no_runbook_is_running(session: RunbookSession) -> None:
-    """Raises PlanError."""
+    """Raise PlanError if this console already runs a runbook."""
     if refusal := describe_running_runbook(session):
         raise PlanError(refusal)
 

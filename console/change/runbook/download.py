@@ -42,7 +42,7 @@ FAILURE_LINES = 5
 
 
 class Download:
-    """One pass through the stage."""
+    """One pass through the stage `download`."""
 
     def __init__(self, context: RunbookContext, task: StageTask, is_cancelled: Callable[[], bool]) -> None:
         self._context = context
@@ -100,13 +100,16 @@ class Download:
             yield self._make_event(message)
 
     def _make_command(self, node: str) -> Command:
-        """Its ID is the same in each pass, so that a download of a lost console is found again."""
+        """Return the download command for a node.
+
+        Its ID is the same in each pass, so that a lost one is found again.
+        """
         id = hashlib.sha256(f"{self._context.progress.id}/{self._task.key}/{node}".encode()).hexdigest()[:16]
         timeout_s = self._task.stage.fill_timeout_s(self._task.values)
         return Command(id=id, node=node, argv=DOWNLOAD_ARGV, user="root", timeout_s=timeout_s)
 
     async def _start(self, command: Command) -> None:
-        """Raises StageError. One that still runs is not started again."""
+        """Start a download, unless it still runs. Raises StageError."""
         await self._remove_record(command)
         try:
             await StartCommand(command).apply(self._session.plugins)
@@ -118,7 +121,7 @@ class Download:
             await self._session.plugins.get_command_port().remove_record(command)
 
     async def _follow(self, commands: Mapping[str, Command]) -> AsyncIterator[RunbookEvent]:
-        """Show the newest line of each, until all have ended. Raises StageError unless all have succeeded."""
+        """Show the newest line of each download, until all have ended. Raises StageError unless all have succeeded."""
         deadline_s = time.monotonic() + max(command.timeout_s for command in commands.values()) + RESULT_MARGIN_S
         monitors = {name: CommandEnded(own).make_monitor(self._session.plugins, 0) for name, own in commands.items()}
         results = dict.fromkeys(commands, ProofResult(False, ""))

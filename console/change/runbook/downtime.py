@@ -40,7 +40,10 @@ def has_reached_return(progress: RunbookProgress) -> bool:
 
 
 def list_stages_of_ended_downtime(progress: RunbookProgress, snapshot: Snapshot) -> tuple[str, ...]:
-    """Those to repeat by rule 4, from the question on: clients may have written since the last backup."""
+    """Return the stages to repeat after a downtime has ended early, from its question on (rule 4).
+
+    Clients may have written since the last backup.
+    """
     key = find_consent_key(progress)
     if not key or has_reached_return(progress) or is_in_downtime(snapshot) or may_be_in_unread_downtime(snapshot):
         return ()

@@ -45,24 +45,24 @@ class DurationStats(Immutable):
 
     @property
     def summary(self) -> str:
-        """For example `14 s (12 s to 20 s, 6 times before)`."""
+        """The durations as a text such as `14 s (12 s to 20 s, 6 times before)`."""
         spread = _format_range(self.min_s, self.max_s)
         times = "once before" if self.sample_count == 1 else f"{self.sample_count} times before"
         return f"{_format_seconds(self.median_s)} ({', '.join(filter(None, (spread, times)))})"
 
 
 class StageEstimate(Immutable, kw_only=True):
-    """One stage, for one target."""
+    """The estimated duration of one stage, for one target."""
 
     key: str
-    """`2`, or `3.1` for the first stage within an `each`."""
+    """The number of the stage: `2`, or `3.1` for the first stage within an `each`."""
     stage: StageTable
     duration: DurationStats | None
     """Duration for one target; None if unknown."""
     is_based_on_action_history: bool
-    """The duration is from other runs of its action."""
+    """Whether the duration is from other runs of its action."""
     target_count: int | None
-    """None if the number of targets is unknown."""
+    """The number of its targets; None if that is unknown."""
 
     @property
     def summary(self) -> str:
@@ -211,7 +211,7 @@ def _read_action_durations(records: Iterable[Record]) -> dict[str, list[float]]:
 
 
 def _format_range(min_s: float, max_s: float) -> str:
-    """Empty if both are shown as the same text."""
+    """Return a range such as `12 s to 20 s`; empty if both ends are shown as the same text."""
     lowest = _format_seconds(min_s)
     highest = _format_seconds(max_s)
     return "" if lowest == highest else f"{lowest} to {highest}"

@@ -34,7 +34,7 @@ from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
 
 TAKE_OUT_PARAMETERS = (("deadline", 10), ("at-deadline", "end-sessions"))
-"""Sticky clients keep failing until the maintenance begins, so sessions get little time."""
+"""The options that take a server out. Sticky clients fail until the maintenance begins, so sessions get little time."""
 RETURNED_EFFECTS = (Effect.DRAIN, Effect.MAINT, Effect.STOP)
 
 
@@ -46,10 +46,10 @@ class TrialRepair:
         self._trials = trials
         self._lock = asyncio.Lock()
         self._result_by_server: dict[str, str] = {}
-        """What became of each server in `ServerTrials.failures` by rule 2."""
+        """What became of each server in `ServerTrials.failures` when the run tried to take it out (rule 2)."""
 
     async def repair(self, problem: StageError) -> AsyncIterator[RunbookEvent]:
-        """Apply all rules after this problem, if a server on trial fails requests. Raises TrialFailed."""
+        """Return the healthy nodes and take failing servers out, if one on trial fails requests. Raises TrialFailed."""
         if not self._trials.has_suspects():
             return
         sentence_by_node: dict[str, str] = {}
@@ -66,7 +66,7 @@ class TrialRepair:
             raise TrialFailed(reduce(join_sentences, [str(problem).partition(". ")[0], *sentences]))
 
     async def take_failing_servers_out(self) -> AsyncIterator[RunbookEvent]:
-        """Apply rule 2 to each server that has failed."""
+        """Take each server that has failed out of service (rule 2)."""
         async with self._lock:
             for name, failure in list(self._trials.failures.items()):
                 if name not in self._result_by_server:
@@ -74,7 +74,7 @@ class TrialRepair:
                         yield event
 
     async def take_out_in_background(self) -> None:
-        """Apply rule 2 while the run waits for a person, who is told the result."""
+        """Take failing servers out while the run waits for a person, who is told the result (rule 2)."""
         with suppress(JournalError, RunTakenOver):  # the next record of the runbook raises these again
             async for event in self.take_failing_servers_out():
                 if event.kind == "changed" and isinstance(self._context.operator, NoticeDisplay):
@@ -86,7 +86,7 @@ class TrialRepair:
             return
 
     def pop_results(self) -> list[str]:
-        """What rule 2 has done since the last call. These failures no longer count as open."""
+        """Return what became of the failing servers since the last call. These failures no longer count as open."""
         results = self._result_by_server
         self._result_by_server = {}
         for name in results:
@@ -112,7 +112,7 @@ class TrialRepair:
         yield RunbookEvent(kind="changed", message=result)
 
     async def _return_nodes(self, sentence_by_node: dict[str, str]) -> AsyncIterator[RunbookEvent]:
-        """Apply rule 1, and add what became of each node to `sentence_by_node`."""
+        """Return the healthy nodes to service (rule 1), and add what became of each to `sentence_by_node`."""
         progress = self._context.progress
         for key, target, run in list(self._list_open_changes()):
             undo_id = "" if run.outcome.is_final else run.run_id
@@ -134,7 +134,7 @@ class TrialRepair:
             sentence_by_node[target] = message
 
     def _list_open_changes(self) -> Iterator[tuple[str, str, RunState]]:
-        """Stage, target and run of the changes that rule 1 reverses, newest first."""
+        """Yield stage, target and run of the changes that keep a healthy node out, newest first (rule 1)."""
         progress = self._context.progress
         snapshot = self._context.session.snapshot
         records = read_change_records(self._context.journal, progress)
@@ -171,7 +171,7 @@ class TrialRepair:
         yield RunbookEvent(kind="done", task=task, message=task.title)
 
     async def _make_plan(self, task: StageTask, undo_id: str) -> Plan:
-        """Raises StageError if it must not run without a person."""
+        """Return the plan of a task. Raises StageError if it must not run without a person."""
         session = self._context.session
         try:
             await session.refresh_for_plan(task.stage.action, task.target, task.parameters)
@@ -188,7 +188,7 @@ class TrialRepair:
         return plan
 
     async def _follow(self, task: StageTask, run: Run, *, is_new: bool) -> AsyncIterator[RunbookEvent]:
-        """Raises StageError unless the change is done."""
+        """Record a change that has started, and yield its events. Raises StageError unless it is done."""
         started = events.ChangeStarted(
             stage=task.key, target=task.target, run_id=run.id, is_new_run=is_new, changed_nodes=(task.target,)
         )

@@ -44,7 +44,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import Question
 
 MAX_FILE_BYTES = 32 * 1024
-"""Limit of a journal record: a runbook that was cut could not be resumed."""
+"""The largest runbook, which must fit into a journal record: one that was cut could not be resumed."""
 
 
 class Runbook:
@@ -111,7 +111,7 @@ class Runbook:
 
     @property
     def can_be_rehearsed(self) -> bool:
-        """Not if it needs TLS or another version of the database, which the lab does not have."""
+        """Whether the lab can run it: not if it needs TLS or another version of the database."""
         return not self.needs_tls and all(
             stage.wait not in (MEMBER_UPGRADED_CONDITION, ALL_UPGRADED_CONDITION)
             for _, stage in walk_stages("$", self.table.stages)
@@ -149,7 +149,7 @@ class Runbook:
         return Runbook(self.name, replace(self.table, stages=stages), self.path, self.text)
 
     def check_commands(self, values: Mapping[str, ParameterValue]) -> None:
-        """Raises RunbookError if a new run must not begin with these commands, rollbacks, paths and headers."""
+        """Raise RunbookError if a new run must not begin with these commands, rollbacks, paths and headers."""
         for index, parameter in enumerate(self.table.parameters):
             parameter.check_command(values)
             if parameter.type == "command":  # the journal also gets the text of the runbook

@@ -26,7 +26,7 @@ def read_holding_plans(journal: Journal, progress: RunbookProgress | None) -> di
 
 
 async def keep_servers_held(context: RunbookContext) -> None:
-    """For as long as the runbook runs, waits or is paused."""
+    """Restore the lost states of held servers, for as long as the runbook runs, waits or is paused."""
     with suppress(JournalError, RunTakenOver):  # the next record of the runbook raises these again
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)

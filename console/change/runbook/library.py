@@ -26,12 +26,12 @@ def load_runbook(name: str, config_dir: Path) -> Runbook:
 
 
 def adapt_to_machines(runbook: Runbook, nodes: Iterable[Node | NodeLine]) -> Runbook:
-    """Where a machine has several roles, a bundled runbook that reboots hosts is replaced by its form for machines."""
+    """Return the form for machines of a bundled runbook that reboots hosts, if a machine has several roles."""
     return _find_form(runbook, BY_MACHINE_DIR) if any(node.machine for node in nodes) else runbook
 
 
 def adapt_to_unmanaged_balancer(runbook: Runbook) -> Runbook:
-    """A bundled runbook that takes all servers out is replaced by a form in which the operator closes the site."""
+    """Return the form of a bundled runbook in which the operator closes the site, if it takes all servers out."""
     return _find_form(runbook, UNMANAGED_DIR)
 
 

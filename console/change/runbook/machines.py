@@ -25,7 +25,7 @@ ROLE_BY_SELECTOR = {"its app servers": "app", "its balancers": "balancer", "its 
 
 
 def list_machine_names(snapshot: Snapshot) -> tuple[str, ...]:
-    """Those with a node in use, in the order with the fewest elections, and then the fewest moves of an address.
+    """Return the machines with a node in use, in the order with the fewest elections, and then moves of an address.
 
     The machine of this console is the last one in any case.
     """
@@ -51,7 +51,10 @@ def list_used_nodes(snapshot: Snapshot, name: str) -> tuple[str, ...]:
 
 
 def find_main_role(snapshot: Snapshot, name: str) -> str:
-    """Empty for a spare. A node with several roles has one service, so only one stage may stop it."""
+    """Return the role whose stage stops this node; empty for a spare.
+
+    A node with several roles has one service, so only one stage may stop it.
+    """
     member = snapshot.find_member(name)
     server = snapshot.find_app_server(name)
     if member and member.configured:
@@ -62,7 +65,10 @@ def find_main_role(snapshot: Snapshot, name: str) -> str:
 
 
 def list_nodes_with_role(snapshot: Snapshot, names: Iterable[str], role: str) -> list[str]:
-    """Without a load balancer that the console cannot stop: the operator moves its clients, and rule 3 reports it."""
+    """Return the nodes that have this role, except a load balancer that the console cannot stop.
+
+    The operator moves the clients of that one, and rule 3 reports it.
+    """
     found = [name for name in names if _find_stage_role(snapshot, name) == role]
     return [name for name in found if role != "balancer" or name in service.list_targets(snapshot)]
 
@@ -78,7 +84,10 @@ def shares_service_with_member(snapshot: Snapshot, name: str) -> bool:
 
 
 def _find_stage_role(snapshot: Snapshot, name: str) -> str:
-    """A node whose use cannot be read now is not left out: its plan says what is unknown."""
+    """Return the main role of a node, or else its first one in the cluster file.
+
+    A node whose use cannot be read now is not left out: its plan says what is unknown.
+    """
     node = snapshot.find_node(name)
     return find_main_role(snapshot, name) or (node.roles[0] if node and node.roles else "")
 
@@ -93,7 +102,7 @@ def check_out_of_service(snapshot: Snapshot, name: str) -> Check:
 
 
 def check_no_takeover(snapshot: Snapshot, name: str) -> Check:
-    """There is a Primary, and no member of the machine is about to replace it because of a higher priority."""
+    """Check that there is a Primary, and that no member of the machine is about to replace it by its priority."""
     preferred = find_preferred_member(snapshot.replica_set)
     election = "" if snapshot.replica_set.primary else "there is no Primary"
     if preferred and preferred.name in list_used_nodes(snapshot, name):

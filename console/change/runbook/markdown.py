@@ -20,7 +20,7 @@ class TextSection(Immutable):
     """The text under one heading."""
 
     heading: str
-    """Empty: before the first heading."""
+    """The text of the heading; empty before the first one."""
     text: str
     line: int
     """Line in the file, counted from 1."""

@@ -20,20 +20,20 @@ from console.change.values.client_impact import (
 from console.cluster.snapshot import Traffic
 
 ServerCounters = dict[str, tuple[int | None, int | None]]
-"""(requests, errors) by `backend/server`, each None if not counted."""
+"""The (requests, errors) of each `backend/server`; each is None if it is not counted."""
 
 
 class BalancerCounters(msgspec.Struct, kw_only=True):
     """Counters of one load balancer since its start."""
 
     process_id: int | None = msgspec.field(default=None, name="process")
-    """Changes when it is restarted."""
+    """The process of the load balancer, which changes when it is restarted."""
     server_counters: ServerCounters | None = msgspec.field(default=None, name="entries")
-    """None: no answer."""
+    """The counters of its servers; None if it has not answered."""
     refusals: dict[str, int] = msgspec.field(default_factory=dict)
     """The 4xx answers and redirects, by `backend/server`."""
     refusing_entries: tuple[str, ...] = msgspec.field(default=(), name="refusing")
-    """Those whose refusals count as failures at this moment."""
+    """The entries whose refusals count as failures at this moment."""
 
 
 class ClusterState(ServiceReading, kw_only=True):
@@ -45,9 +45,12 @@ class ClusterState(ServiceReading, kw_only=True):
     pools: dict[str, dict[str, str]] = msgspec.field(default_factory=dict)
     lag_s: dict[str, float | None] = msgspec.field(default_factory=dict)
     counters: dict[str, BalancerCounters] | None = None
-    """For the time between two consoles, whose `totals` cannot be compared, and for stored runs without `totals`."""
+    """The counters of each load balancer.
+
+    They serve between two consoles, whose `totals` cannot be compared, and for stored runs without `totals`.
+    """
     is_after_resume: bool = False
-    """Never stored."""
+    """Whether this is the first state after a resume or a takeover. It is never stored."""
 
 
 def decode_cluster_state(stored: Mapping[str, Any] | None) -> ClusterState | None:
@@ -130,7 +133,10 @@ def subtract_counters(before: ClusterState | None, after: ClusterState | None) -
 
 
 def _subtract_entries(name: str, old: BalancerCounters, new: BalancerCounters) -> Iterator[Traffic | str]:
-    """No console has judged the refusals of this time. Those of an entry have failed if they did before or after it."""
+    """Yield the new requests of each entry of one load balancer, or why they are unknown.
+
+    No console has judged the refusals of this time. Those of an entry have failed if they did before or after it.
+    """
     before = old.server_counters or {}
     after = new.server_counters or {}
     yield from (f"{entry} was removed from {name}" for entry in before.keys() - after.keys())

@@ -73,7 +73,7 @@ class StageTask(Immutable, kw_only=True):
     """One stage for one target."""
 
     key: str
-    """`2`, or `3/app1/1` within an `each`; stays the same when the run is resumed."""
+    """The key of the task: `2`, or `3/app1/1` within an `each`. It stays the same when the run is resumed."""
     stage: StageTable
     target: str = ""
     machine_nodes: tuple[str, ...] = ()
@@ -91,12 +91,12 @@ class StageTask(Immutable, kw_only=True):
 
     @property
     def title(self) -> str:
-        """As the journal stores it, and as scripts get it."""
+        """Its name and target as the journal stores them, and as scripts get them."""
         return f"{self.stage.name}: {self.target}" if self.target else self.stage.name
 
     @property
     def label(self) -> str:
-        """For people: `stop app1`."""
+        """Its name and target as people read them: `stop app1`."""
         return format_stage_label(self.stage.name, self.target)
 
     def fill_placeholders(self, template: str) -> str:
@@ -121,7 +121,10 @@ class StageTask(Immutable, kw_only=True):
         return (self._find_command_target(snapshot, on),) if self.stage.works_on_host else (on,)
 
     def _find_command_target(self, snapshot: Snapshot, on: str) -> str:
-        """A node stands for its machine. A command on the console's machine is about the target, or the cluster."""
+        """Return the node that a command, a copy or a reboot is planned for.
+
+        A node stands for its machine. A command on the console's machine is about the target, or the cluster.
+        """
         name = self.target if self.stage.reboot or self.stage.on == CONSOLE_PLACE else on
         if name == self.target and self.machine_nodes:
             return name if name in self.machine_nodes else self.machine_nodes[0]
@@ -241,11 +244,11 @@ class StageQuestion(Immutable, kw_only=True):
     cooldown_warning: str = ""
     """The recent change of the replica set that this run has not made; empty if the plan follows none."""
     overrules_only_own_run: bool = False
-    """The hold that the plan ends was made by this run, before it was taken over."""
+    """Whether the hold that the plan ends was made by this run, before it was taken over."""
     shown_plan: ShownPlan | None = None
     """Follows the plan while the question is open; None for the stored plan of an interrupted run."""
     name_to_type: str | None = None
-    """For a question without a plan: the name that the answer's confirmation must have."""
+    """The name that the answer's confirmation must have, for a question without a plan."""
 
     @property
     def text_to_type(self) -> str | None:
@@ -261,12 +264,15 @@ class StageQuestion(Immutable, kw_only=True):
 
     @property
     def is_no_by_default(self) -> bool:
-        """A rollback asks a question only if it may lose data, so one key must not say yes."""
+        """Whether one key must not say yes.
+
+        That is so in a rollback, which asks a question only if it may lose data.
+        """
         return self.kind == "question" and get_rolled_back_key(self.task.key) != self.task.key
 
     @property
     def required_confirmation(self) -> RequiredConfirmation:
-        """For a question with a plan. A change of the set by an earlier stage causes no cooldown."""
+        """What confirms the plan of this question. A change of the set by an earlier stage causes no cooldown."""
         assert self.plan is not None
         required = RequiredConfirmation(plan=self.plan, text_to_type=self.plan.text_to_type, skip_cooldown=True)
         warning = self.lease_warning
@@ -297,7 +303,7 @@ class Answer(Immutable, kw_only=True):
     """Why a stage is skipped, or why the options of a command stop the run."""
     confirmation: Confirmation | None = None
     is_given_in_advance: bool = False
-    """No time has passed since the question, so what was read for it is still recent."""
+    """Whether no time has passed since the question, so that what was read for it is still recent."""
 
 
 class Operator(Protocol):

@@ -25,7 +25,7 @@ class OutsideChangeWatcher:
     """Compares the cluster with its state when a question was asked."""
 
     def __init__(self, context: RunbookContext, task: StageTask, own_nodes: Collection[str] = ()) -> None:
-        """`own_nodes` are those on which the operator works. Raises JournalError."""
+        """Note the present state. `own_nodes` are those on which the operator works. Raises JournalError."""
         self._context = context
         self._task = task
         self._own_nodes = own_nodes
@@ -64,7 +64,10 @@ class OutsideChangeWatcher:
         return *runs, *self._list_lost_effects(() if runs else set(filter(self._may_be_started, nodes)))
 
     def _may_be_started(self, name: str) -> bool:
-        """A package that the operator installs may start the service; a server must still be out of its backends."""
+        """Whether the operator's work may start this node without a conflict.
+
+        A package that the operator installs may start the service; a server must still be out of its backends.
+        """
         snapshot = self._context.session.snapshot
         if not self._task.stage.manual or name not in self._own_nodes or snapshot.find_balancer(name):
             return False

@@ -5,7 +5,7 @@ from console.cluster.snapshot import Snapshot
 
 
 def find_own_machine(snapshot: Snapshot) -> str | None:
-    """The one with the boot ID of this console. If several have it, they are containers or a lab, and none counts."""
+    """Return the machine with this console's boot ID. If several have it, they are containers or a lab: none counts."""
     boot_id = read_boot_id()
     names = {node.machine_name for node in snapshot.nodes if boot_id and node.boot_id == boot_id}
     return names.pop() if len(names) == 1 else None

@@ -16,9 +16,9 @@ class PackageChange(Immutable):
 
     name: str
     old_version: str | None
-    """None: it is new."""
+    """The version before; None if the package is new."""
     new_version: str | None
-    """None: it was removed."""
+    """The version afterwards; None if the package was removed."""
 
     @property
     def old_text(self) -> str:
@@ -35,7 +35,7 @@ def pack_packages(packages: Iterable[str]) -> str:
 
 
 def unpack_packages(text: str) -> frozenset[str] | None:
-    """None if the text has another format, or was cut."""
+    """Return the packages in a text of `pack_packages`; None if it has another format, or was cut."""
     if not text.startswith(FORMAT_PREFIX):
         return None
     decompressor = zlib.decompressobj()
@@ -48,7 +48,7 @@ def unpack_packages(text: str) -> frozenset[str] | None:
 
 
 def list_package_changes(removed: Iterable[str], added: Iterable[str]) -> Iterator[PackageChange]:
-    """By name, and safe to show."""
+    """Yield the change of each package, sorted by name, and safe to show."""
     old = _group_versions(removed)
     new = _group_versions(added)
     for name in sorted(old.keys() | new.keys()):

@@ -51,7 +51,7 @@ ROLE_BY_TYPE = {
     **dict.fromkeys(("member", "members", "secondary", "spare member"), "member"),
     **dict.fromkeys(("balancer", "balancers"), "balancer"),
 }
-"""The name of a machine means its node with this role."""
+"""The role for each type of parameter. The name of a machine means its node with this role."""
 
 
 class ParameterError(RunbookError):
@@ -87,13 +87,13 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     ] = "text"
     says: str = ""
     default: str | int | float | None = None
-    """None: a value is required; an empty text: the value can be left out, also a number."""
+    """The default. With None, a value is required; with an empty text, it can be left out, also a number."""
     choices: list[str] = msgspec.field(default_factory=list)
     required_unless: list[str] = msgspec.field(default_factory=list)
     like: str = ""
     """The name of a parameter for a member. If this one is empty, it gets that member's setting of the same name."""
     proposal: Literal["", "package updates"] = ""
-    """For a command: what the form fills in, from the hosts."""
+    """What the form fills in for a command, from the hosts."""
 
     def resolve_value(self, given: Mapping[str, ParameterValue]) -> ParameterValue:
         """The given value or the default. Raises RunbookError."""
@@ -110,13 +110,13 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             raise ParameterError(f"--param {self.name}", str(error)) from None
 
     def check_typed_value(self, typed: Mapping[str, ParameterValue]) -> None:
-        """Raises ParameterError for a text that is valid in a file, but that a person may have meant differently."""
+        """Raise ParameterError for a size that is valid in a file, but that a person may have meant differently."""
         text = str(typed.get(self.name, ""))
         if self.type == "size" and text != self.default and (problem := describe_ambiguous_size(text)):
             raise ParameterError(f"--param {self.name}", problem)
 
     def check_command(self, values: Mapping[str, ParameterValue]) -> None:
-        """Raises ParameterError if it is a command, and its value must not run."""
+        """Raise ParameterError if this parameter is a command, and its value must not run."""
         text = str(values.get(self.name, ""))
         is_left_out = self.name not in values or (self.default == "" and not text.strip())
         if self.type != "command" or is_left_out:

@@ -36,11 +36,11 @@ class PatchOutlook(Immutable, kw_only=True):
 
     downloading_machines: tuple[str, ...]
     notes: tuple[tuple[str, str], ...]
-    """Each with the name of its machine."""
+    """The notes, each with the name of its machine."""
     warning: str | None
     refusal: str | None
     questions: tuple[Question, ...]
-    """What all this depends on."""
+    """The questions on which this outlook depends."""
 
 
 def predict_patch(
@@ -104,7 +104,7 @@ def is_proposed_command(snapshot: Snapshot, node: str, command: str) -> bool:
 
 
 def explain_needless_patch(task: StageTask, progress: RunbookProgress | None) -> str | None:
-    """Before the first stage of a target that gets packages: why it needs no stage; None if it does."""
+    """Return why a target that gets packages needs no stage; None if it does, and for any stage but its first."""
     position = find_stage_position(progress.runbook, task.key) if progress and task.is_first_for_target else None
     loop = position.parent_stage if position else None
     if progress and loop and loop.installs_packages and progress.machines.is_up_to_date(task.target):
@@ -133,7 +133,7 @@ def list_names(updates: Sequence[PendingUpdate], *states: UpdateState) -> tuple[
 
 
 def describe_updates(snapshot: Snapshot, machine: str, updates: Sequence[PendingUpdate]) -> str:
-    """`12 pending, with a kernel and MongoDB; 1 held back`."""
+    """Return a text such as `12 pending, with a kernel and MongoDB; 1 held back`."""
     count = len(list_names(updates, UpdateState.INSTALLABLE))
     parts = {update.part for update in updates}
     if "balancer" not in _list_roles(snapshot, machine):

@@ -9,7 +9,7 @@ from console.cluster.snapshot.questions import CommandHostQuestion
 
 
 async def read_proposals(session: RunbookSession, runbook: Runbook) -> dict[str, str]:
-    """By the names of their parameters. There is none unless one command fits all hosts that have answered."""
+    """Return the proposed commands by parameter; none unless one command fits all hosts that have answered."""
     names = [parameter.name for parameter in runbook.table.parameters if parameter.proposal]
     if not names:
         return {}

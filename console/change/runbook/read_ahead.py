@@ -19,7 +19,7 @@ class ReadAhead:
     def __init__(self, session: RunbookSession) -> None:
         self._session = session
         self._read_s: dict[tuple[str, str], float] = {}
-        """When they began, by the key of the stage and the target."""
+        """When each read began, by the key of its stage and its target."""
 
     @asynccontextmanager
     async def read_beside(self, task: StageTask, following: StageTask | None) -> AsyncIterator[None]:

@@ -47,7 +47,7 @@ def find_reboot_refusal(snapshot: Snapshot, nodes: list[str]) -> str:
 
 
 def warn_of_reboot(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> str:
-    """For a question: what a reboot would interrupt, and what would not come back."""
+    """Return the warning for a question: what a reboot would interrupt, and what would not come back."""
     nodes = [] if task.stage.action else list_nodes_to_reboot(progress.runbook, snapshot, task, progress)
     return f"{warn_of_nodes_in_service(snapshot, task, progress)} {describe_reboot_risks(snapshot, nodes)}".strip()
 
@@ -63,7 +63,7 @@ def explain_needless_reboot(snapshot: Snapshot, task: StageTask, progress: Runbo
 
 
 def make_reboot_question(snapshot: Snapshot, task: StageTask) -> RebootNeedQuestion | None:
-    """None unless the answer decides about the stage (rule 4)."""
+    """Return the question whether a reboot is due; None unless its answer decides about the stage (rule 4)."""
     is_automatic = task.fill_placeholders(task.stage.reboot) == "auto"
     return RebootNeedQuestion(task.list_action_targets(snapshot)[0]) if is_automatic else None
 

@@ -73,7 +73,7 @@ class StageReport(msgspec.Struct, kw_only=True):
         return f"{text}: {self.message}" if self.message else text
 
     def describe_client_impact(self) -> Iterator[str]:
-        """Its effects on clients, if it changed something."""
+        """Yield the stage's effects on clients, if it changed something."""
         if self.changes:
             ended_sessions = (text for change in self.changes for text in change.ended_sessions)
             yield describe_requests((self.before, self.after), ended_sessions)
@@ -106,7 +106,7 @@ class RunReport(Immutable, kw_only=True):
     title: str
     cluster: str
     facts: tuple[tuple[str, str], ...]
-    """For the top of the report, as label and text."""
+    """The facts at the top of the report, as label and text."""
     outcome: str
     end_message: str
     machines: tuple[MachineRow, ...] = ()

@@ -16,7 +16,7 @@ LOCK_FILE = "resume.lock"
 
 @contextmanager
 def lock_resumes(journal: Journal, run_id: str) -> Iterator[None]:
-    """Within this block, no other console with this journal begins a resume. Raises PlanError or JournalError."""
+    """Keep other consoles with this journal from beginning a resume in this block. Raises PlanError or JournalError."""
     path = journal.path.with_name(LOCK_FILE)
     with ExitStack() as stack:
         try:

@@ -44,7 +44,7 @@ class Difference(Immutable):
     reason: str
     is_certain: bool = True
     may_pass: bool = False
-    """It may end by itself within seconds, as the errors of a repaired server do."""
+    """Whether it may end by itself within seconds, as the errors of a repaired server do."""
 
 
 class RollbackResult(Immutable, kw_only=True):
@@ -65,7 +65,7 @@ class RollbackResult(Immutable, kw_only=True):
 
     @property
     def state_by_machine(self) -> dict[str, str]:
-        """`changed: 'install' has no rollback`, or `as before`; those that are as before come last."""
+        """Each machine's state, such as `changed: 'install' has no rollback`. Those that are `as before` come last."""
         states = {}
         for machine in sorted({difference.machine for difference in self.differences}):
             own = [difference for difference in self.differences if difference.machine == machine]
@@ -77,7 +77,7 @@ class RollbackResult(Immutable, kw_only=True):
 def judge_rollback(
     progress: RunbookProgress, rollbacks: Sequence[PendingRollback], snapshot: Snapshot, doubts: Mapping[str, str]
 ) -> RollbackResult:
-    """The result by all rules. `doubts` says by name why a server does not serve its clients."""
+    """Return what is true of each touched machine. `doubts` says by name why a server does not serve its clients."""
     nodes = {*progress.changed_at_by_target, *(node for rollback in rollbacks for node in rollback.nodes)}
     machines = {get_machine_name(snapshot.nodes, name) for name in nodes if name != snapshot.cluster}
     return RollbackResult(

@@ -22,7 +22,7 @@ from console.change.values.action import Action
 Schema = dict[str, Any]
 SCHEMA_DIALECT = "https://json-schema.org/draft/2020-12/schema"
 SCHEMA_FILE = "runbook.schema.json"
-"""In the folder of the bundled runbooks."""
+"""The name of the schema's file, in the folder of the bundled runbooks."""
 FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
     "RunbookTable": {
         "title": "Short title of the runbook.",
@@ -159,13 +159,13 @@ def _make_stage_schema(table: Schema, kinds: Iterable[str]) -> Schema:
 
 
 def _require_kind(kind: str) -> Schema:
-    """The stage has this kind, and not only as the substitute of another one."""
+    """Return the schema of a stage that has this kind, and not only as the substitute of another one."""
     others = [_forbid(main) for main, substitute in SUBSTITUTE_BY_KIND.items() if substitute == kind]
     return {"required": [kind], "allOf": others} if others else {"required": [kind]}
 
 
 def _forbid(field: str) -> Schema:
-    """The field is missing or false."""
+    """Return the schema of a stage in which this field is missing or false."""
     return {"not": {"required": [field], "properties": {field: {"not": {"enum": [False]}}}}}
 
 

@@ -14,7 +14,7 @@ ALL_NODES_KEYWORD = "all"
 NO_NODES_KEYWORD = "none"
 """Values of a parameter for several nodes."""
 MOVABLE_KEYWORD = "auto"
-"""For load balancers: those whose clients can move to another one."""
+"""The value for the load balancers whose clients can move to another one."""
 NODE_LIST_KEYWORDS = (ALL_NODES_KEYWORD, NO_NODES_KEYWORD, MOVABLE_KEYWORD)
 
 
@@ -29,7 +29,10 @@ def _list_secondaries(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def order_for_fewest_elections(snapshot: Snapshot, names: Iterable[str]) -> tuple[str, ...]:
-    """The Primary last, and a member that is about to take over first, so that no new Primary must step down."""
+    """Return the names with the Primary last, and a member that is about to take over first.
+
+    No new Primary must then step down.
+    """
     preferred = find_preferred_member(snapshot.replica_set)
     first = preferred.name if preferred else ""
     last = _list_primary(snapshot)
@@ -58,13 +61,13 @@ def _list_spare_members(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def _list_balancers(snapshot: Snapshot) -> tuple[str, ...]:
-    """The holders of virtual addresses last, so that the addresses move least often."""
+    """Return the managed load balancers, with the holders of virtual addresses last, so that these move least often."""
     ordered = sorted(snapshot.managed_balancers, key=lambda b: bool(b.failover and b.failover.held_addresses))
     return tuple(balancer.name for balancer in ordered)
 
 
 def list_movable_balancers(snapshot: Snapshot) -> tuple[str, ...]:
-    """Those that the console can stop, because they share a virtual address with another one."""
+    """Return the load balancers that the console can stop, because they share a virtual address with another one."""
     names = [name for name in _list_balancers(snapshot) if find_failover_status(snapshot, name)]
     return tuple(name for name in names if name in service.list_targets(snapshot)) if len(names) > 1 else ()
 
@@ -83,7 +86,7 @@ SELECTORS: Mapping[str, Selector] = {
     TLS_BALANCERS_SELECTOR: lambda snapshot: _list_balancers(snapshot) if get_tls_role(snapshot) == "balancer" else (),
     TLS_SERVERS_SELECTOR: lambda snapshot: _list_servers(snapshot) if get_tls_role(snapshot) == "app" else (),
 }
-"""Arbiters and secondaries first, the Primary last."""
+"""The selectors by name. They return arbiters and secondaries first, and the Primary last."""
 LOOP_SELECTORS = (*SELECTORS, machines.MACHINE_SELECTOR)
 """The values of `each`; a machine cannot be the target of an action."""
 
@@ -128,14 +131,17 @@ def _list_servers_and_members(snapshot: Snapshot) -> tuple[str, ...]:
 
 
 def _select_machines(snapshot: Snapshot, names: Iterable[str]) -> tuple[str, ...]:
-    """A server or member that the cluster file lacks comes first, so that its refusal precedes all changes."""
+    """Return the machines of these nodes, in the order in which a run visits them.
+
+    A server or member that the cluster file lacks comes first, so that its refusal precedes all changes.
+    """
     chosen = {get_machine_name(snapshot.nodes, name) for name in names}
     unlisted = (name for name in _list_servers_and_members(snapshot) if not snapshot.find_node(name))
     return tuple(name for name in (*unlisted, *machines.list_machine_names(snapshot)) if name in chosen)
 
 
 def list_nodes_by_machine(snapshot: Snapshot, selector: str, targets: Iterable[str]) -> dict[str, tuple[str, ...]]:
-    """Empty unless the targets of this selector are machines."""
+    """Return the nodes of each target; empty unless the targets of this selector are machines."""
     if selector != machines.MACHINE_SELECTOR:
         return {}
     return {name: machines.list_used_nodes(snapshot, name) or (name,) for name in targets}

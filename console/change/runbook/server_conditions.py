@@ -20,7 +20,7 @@ def list_start_questions(snapshot: Snapshot) -> list[StartQuestion]:
 
 
 def check_servers_would_start(snapshot: Snapshot) -> Check:
-    """Only a proved fault fails it, as in a plan."""
+    """Check that every server would start with its present configuration. As in a plan, only a proved fault fails."""
     faults = []
     untested = []
     for question in list_start_questions(snapshot):
@@ -47,7 +47,7 @@ def check_servers_are_equal(snapshot: Snapshot) -> Check:
 
 
 def list_reachable_servers(snapshot: Snapshot) -> list[str]:
-    """Those that clients may reach. An unknown state counts, and so does a drain because of sticky clients."""
+    """Return the servers that clients may reach. An unknown state counts, and so does a drain, for sticky clients."""
     return [
         server.name
         for server in snapshot.app_servers
@@ -56,7 +56,7 @@ def list_reachable_servers(snapshot: Snapshot) -> list[str]:
 
 
 def check_servers_are_idle(snapshot: Snapshot) -> Check:
-    """No client reaches a server, and nothing writes to the database."""
+    """Check that no client reaches a server, and that nothing writes to the database."""
     inspection = snapshot.get_inspection(ClientWritesQuestion())
     result = inspection.verification or Verification(None, f"unknown: {inspection.problem}")
     fix = "end the task that writes" if inspection.verification else "make sure of it yourself, and skip this stage"

@@ -42,7 +42,7 @@ def find_stage_position(runbook: Runbook, key: str) -> StagePosition | None:
 
 
 def format_stage_label(name: str, target: str) -> str:
-    """`stop app1`, or `the host answers (app1)`: a name of one word is taken for a verb."""
+    """Return a label such as `stop app1`, or `the host answers (app1)`: a name of one word is taken for a verb."""
     if not target or target in name.split():
         return name
     return f"{name} ({target})" if " " in name else f"{name} {target}"

@@ -63,9 +63,9 @@ PLACEHOLDER_PATTERN = re.compile(r"{([a-z_-]*)}")
 LIMIT_PARAMETER = "only"
 TARGET_PARAMETER = "target"
 HOST_PARAMETER = "host"
-"""Within an `each`: the address of the current target, unless the runbook has a parameter of that name."""
+"""The parameter with the address of an `each`'s current target, unless the runbook has one of that name."""
 NODES_PARAMETER = "nodes"
-"""Within an `each machine`: the nodes of the current machine."""
+"""The parameter with the nodes of the current machine, within an `each machine`."""
 HeaderValue = str | dict[str, str]
 """A text, or the reference to a secret."""
 
@@ -81,13 +81,13 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Target of the action: a selector, a parameter in braces, or a name."""
     parameters: dict[str, str | int | float] = msgspec.field(default_factory=dict, name="with")
     command: list[str] | str = ""
-    """Its words, or a parameter of the type `command` in braces."""
+    """The words of the command, or a parameter of the type `command` in braces."""
     user: str = ""
-    """Of the command; empty: root on a host, and the operator on the console's machine."""
+    """The user of the command. If it is empty, that is root on a host, and the operator on the console's machine."""
     read_only: bool = False
-    """The command changes nothing."""
+    """Whether the command changes nothing."""
     packages: bool = False
-    """The command or the manual task installs packages."""
+    """Whether the command or the manual task installs packages."""
     download: str = ""
     """A parameter with a proposal, in braces: the command whose updates are fetched in advance."""
     folder: str = ""
@@ -95,9 +95,9 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     copy: str = ""
     """A file of the console's machine. A relative path begins at the runbook's folder."""
     to: str = ""
-    """Its path on the host."""
+    """The path that the copied file gets on the host."""
     owner: str = ""
-    """Empty: that of the present file; the same for `mode`."""
+    """The owner of the copied file; empty for that of the present file. The same holds for `mode`."""
     mode: str = ""
     reboot: str = ""
     """When the host of the target is rebooted: one of REBOOT_MODES, or a parameter in braces."""
@@ -106,26 +106,26 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     wait: str = ""
     """Condition to wait for."""
     url: str = ""
-    """For URL_CONDITION, as are `headers`, `expect_status` and `expect`."""
+    """The URL that URL_CONDITION requests. `headers`, `expect_status` and `expect` belong to it."""
     headers: dict[str, HeaderValue] = msgspec.field(default_factory=dict)
     expect_status: list[int | str] = msgspec.field(default_factory=list)
     expect: str = ""
     patience_s: float | str = 300.0
-    """For a wait, a command or a reboot. A text is a duration, or a parameter in braces."""
+    """The time limit of a wait, a command or a reboot. A text is a duration, or a parameter in braces."""
     steady_s: float = 0.0
     """Time for which the condition must keep holding."""
     question: str = ""
-    """Yes continues, no stops."""
+    """A question to the operator: yes continues, no stops."""
     manual: str = ""
     """Manual task; the stage ends when the operator confirms it."""
     each: str = ""
     only: str = ""
     """Parameter in braces with the names of the targets to include; if its value is empty, all are."""
     also: str = ""
-    """For `each machine`: parameter in braces with load balancers whose machines are included, too."""
+    """A parameter in braces with load balancers whose machines `each machine` includes, too."""
     stages: list[StageTable] = msgspec.field(default_factory=list)
     unless: str = ""
-    """The stage is left out if this condition holds."""
+    """The condition on which the stage is left out."""
     without_lease: bool = False
     """Run the action even if the lease cannot be acquired; other consoles can then make changes, too."""
     measure: bool = False
@@ -155,11 +155,11 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def command_user(self) -> str:
-        """Empty: the operator's login."""
+        """The user as whom its command runs; empty for the operator's login."""
         return "" if self.on == CONSOLE_PLACE or self.user == OWN_USER else self.user or "root"
 
     def fill_timeout_s(self, values: Mapping[str, ParameterValue]) -> float:
-        """Raises ValueError, but not for a validated stage and the resolved values of its runbook."""
+        """Return its time limit in seconds. Raises ValueError, but not for a validated stage and resolved values."""
         timeout = self.patience_s
         return float(Duration(fill_placeholders(timeout, values))) if isinstance(timeout, str) else timeout
 
@@ -200,7 +200,7 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def installs_packages(self) -> bool:
-        """Whether it is an `each` with a stage that does."""
+        """Whether it is an `each` with a stage that installs packages."""
         return any(stage.packages for stage in self.stages)
 
     @property

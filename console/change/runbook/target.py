@@ -53,7 +53,10 @@ def check_condition(
 
 
 def _get_host_name(snapshot: Snapshot, task: StageTask) -> str:
-    """A new console does not know the name of a machine that only SSH can identify, while that machine is off."""
+    """Return a name under which the snapshot knows the target's host.
+
+    A new console does not know the name of a machine that only SSH can identify, while that machine is off.
+    """
     return next((name for name in (task.target, *task.machine_nodes) if find_host(snapshot, name)), task.target)
 
 
@@ -78,7 +81,10 @@ def warn_of_nodes_in_service(snapshot: Snapshot, task: StageTask, progress: Runb
 
 
 def _list_interrupted_nodes(snapshot: Snapshot, host: Node, task: StageTask, progress: RunbookProgress) -> list[str]:
-    """A host that SSH does not reach may be rebooting already, so then only the roles that answer count."""
+    """Return the nodes in service that a reboot of this host would interrupt.
+
+    A host that SSH does not reach may be rebooting already, so then only the roles that answer count.
+    """
     if not (host.machine or task.machine_nodes):
         return []
     names = list_nodes_in_service(snapshot, host.name)

@@ -41,7 +41,10 @@ def read_tier(snapshot: Snapshot, tier: TierName) -> TierReading:
 
 
 def _read_servers(snapshot: Snapshot) -> TierReading:
-    """One load balancer may be silent, if another one lists every server."""
+    """Return the state of the tier of application servers.
+
+    One load balancer may be silent, if another one lists every server.
+    """
     silent = [balancer for balancer in snapshot.managed_balancers if balancer.health is not Health.UP]
     are_all_listed = bool(snapshot.app_servers) and all(server.entries for server in snapshot.app_servers)
     if silent and not are_all_listed:
@@ -61,7 +64,7 @@ def _read_members(snapshot: Snapshot) -> TierReading:
 
 
 def describe_silence(parts: list[Balancer] | list[Member]) -> str:
-    """`lb1 cannot be read (no such socket)`."""
+    """Return a text such as `lb1 cannot be read (no such socket)`."""
     reason = f" ({parts[0].reason})" if parts[0].reason else ""
     return f"{join_names(part.name for part in parts)} cannot be read{reason}"
 

@@ -63,7 +63,10 @@ TIER_BY_CONDITION: dict[str, TierName] = {
 
 
 def explain_absent_tier(snapshot: Snapshot, stage: StageTable, on: str) -> str | None:
-    """Why the stage is omitted by rule 2; None if it is not. `on` is its target, with the parameters filled in."""
+    """Return why the stage is omitted, if its tier is absent (rule 2); otherwise None.
+
+    `on` is its target, with the parameters filled in.
+    """
     condition_tier = TIER_BY_CONDITION.get(stage.check or stage.wait)
     if condition_tier:
         return _explain_absence(snapshot, (condition_tier,))
@@ -116,7 +119,7 @@ def list_missed_members(snapshot: Snapshot, selector: str, only: str = "") -> li
 
 
 def describe_missed_targets(progress: RunbookProgress, snapshot: Snapshot) -> str | None:
-    """Why a run that has reached its end is not done, by rule 4; None if that rule does not apply."""
+    """Return why a run that has reached its end has missed targets, and so is not done (rule 4); otherwise None."""
     if names := sorted(progress.missed_members):
         return f"Left out, because {inflect(len(names), 'it was', 'they were')} not available: {join_names(names)}"
     if any(progress.targets.values()):

@@ -29,7 +29,7 @@ def find_line(text: str, path: str) -> int | None:
 
 
 def describe_path(path: str) -> str:
-    """`stage 2.3, manual` for `$.stages[1].stages[2].manual`."""
+    """Return the words for a path: `stage 2.3, manual` for `$.stages[1].stages[2].manual`."""
     number = ""
     match = re.match(r"\$\.stages\[(\d+)\](?:\.stages\[(\d+)\])?", path)
     if match:

@@ -27,15 +27,15 @@ from console.cluster.snapshot import Admin, AppServer, Snapshot
 
 READ_INTERVAL_S = 0.5
 PERIOD_REQUESTS = 30
-"""A period in which the server has served ends after so many of its requests (rule 2)."""
+"""The number of its requests after which a period ends in which the server has served (rule 2)."""
 FIRST_RATE_WAIT_S = 3.0
-"""A console that has just started needs this time to learn whether the site has clients."""
+"""The time that a console which has just started needs to learn whether the site has clients."""
 RECOVERY_WAIT_S = 10.0
-"""For a server whose health check fails, as it may during an election."""
+"""The longest wait for a server whose health check fails, as it may during an election."""
 MAX_QUIET_WAIT_S = 30.0
-"""For the requests of a server on a site that has few, or whose clients stick to its peers (rule 4)."""
+"""The longest wait for a server's requests on a site that has few, or whose clients stick to its peers (rule 4)."""
 MAX_DOUBT_WAIT_S = 60.0
-"""For a server whose answers show neither that it serves nor that it fails."""
+"""The longest wait for a server whose answers show neither that it serves nor that it fails."""
 
 
 @dataclass
@@ -46,7 +46,7 @@ class _Trial:
     began_s: float = field(default_factory=time.monotonic)
     has_served: bool = False
     is_suspect: bool = False
-    """It has failed its clients in the period before this one."""
+    """Whether it has failed its clients in the period before this one."""
 
     def begin_period(self, snapshot: Snapshot, *, is_suspect: bool) -> None:
         self.period = ReturnedServer(name=self.period.name, before=snapshot)
@@ -97,7 +97,7 @@ class ServerTrials:
         self._accepted_names.discard(self._changing_server)
 
     def end_change(self, returned: ReturnedServer | None) -> None:
-        """The requests since the change has returned its server already count."""
+        """Begin the trial of the server that a change has returned. Its requests since that return already count."""
         self._changing_server = ""
         if returned:
             self._trials[returned.name] = _Trial(returned)
@@ -148,7 +148,9 @@ class ServerTrials:
             await wait_until(read_and_decide, MAX_DOUBT_WAIT_S, interval_s=READ_INTERVAL_S)
 
     async def check_before(self, task: StageTask, is_cancelled: Callable[[], bool], *, is_accepted: bool) -> None:
-        """Apply rule 1 to a stage that may take a node out. Raises StageError.
+        """Wait until the returned servers have served, before a stage that may take a node out (rule 1).
+
+        Raises StageError.
 
         With `is_accepted`, the operator has chosen to continue after the last problem of this stage.
         """
@@ -164,12 +166,12 @@ class ServerTrials:
             raise StageError("nothing else is changed before each returned server serves: ", texts)
 
     def raise_if_failed(self) -> None:
-        """Raises StageError."""
+        """Raise StageError if a server has failed its trial."""
         if self.failures:
             raise StageError("; ".join(self.failures.values()))
 
     def describe_doubts(self) -> dict[str, str]:
-        """By name, why a server that the run has changed, and has not meant to leave out, does not serve."""
+        """Return by name why a server that the run has changed, and has not meant to leave out, does not serve."""
         snapshot = self._context.session.snapshot
         doubts = {}
         for server in self._list_servers(snapshot):
@@ -187,7 +189,7 @@ class ServerTrials:
         return doubts
 
     def describe_unmeasured(self) -> str | None:
-        """The sentence of rule 4; None if every server has served."""
+        """Return the sentence on the servers that got too few requests (rule 4); None if every server has served."""
         doubts = self.describe_doubts()
         names = [name for name, trial in self._trials.items() if not trial.has_served and name not in doubts]
         if not names:
@@ -203,7 +205,10 @@ class ServerTrials:
         return had_served and is_ready and not (is_stopped or _gets_clients(server))
 
     def _is_new_doubt(self, name: str) -> bool:
-        """A server that is lost after a comparison of the cluster is reported by the next comparison."""
+        """Whether a doubt about this server is neither accepted, nor left to the comparison of the cluster.
+
+        A server that is lost after a comparison of the cluster is reported by the next comparison.
+        """
         progress = self._context.progress
         is_compared = name not in (*self._trials, *progress.failed_servers, *progress.changed_nodes)
         return name not in self._accepted_names and not is_compared
@@ -224,7 +229,7 @@ class ServerTrials:
         return rate_per_s > 0 and time.monotonic() - trial.began_s < MAX_QUIET_WAIT_S
 
     def _list_servers(self, snapshot: Snapshot) -> list[AppServer]:
-        """Those that the run has changed, without the one that it is changing now."""
+        """Return the servers that the run has changed, without the one that it is changing now."""
         progress = self._context.progress
         tasks = ((find_task(progress, key), target) for key, target in progress.action_run_ids)
         targets = {target for task, target in tasks if task is None or not task.stage.read_only}

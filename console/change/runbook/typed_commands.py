@@ -16,7 +16,7 @@ SYNTAX_TIMEOUT_S = 10.0
 
 
 def check_typed_command(text: str) -> None:
-    """Raises ValueError with the fix for a text that must not run, before any node is taken out for it."""
+    """Raise ValueError with the fix for a text that must not run, before any node is taken out for it."""
     if hidden := next((character for character in text if not character.isprintable() and character not in "\t\n"), ""):
         raise ValueError(f"it has the invisible character {hidden!a}; type it again without that")
     check_no_secret(text)
@@ -40,7 +40,10 @@ def quote_stored_commands(values: Mapping[str, ParameterValue], names: list[str]
 
 @lru_cache(maxsize=16)
 def _find_syntax_error(text: str) -> str | None:
-    """What bash on this machine says, which executes nothing for that. Without one, only the host tests the text."""
+    """Return the syntax error that this machine's bash finds, without executing anything; otherwise None.
+
+    Without bash, only the host tests the text.
+    """
     bash = shutil.which("bash")
     if bash is None:
         return None

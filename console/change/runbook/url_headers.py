@@ -12,7 +12,10 @@ SECRET_EXAMPLE = '{ file = "~/secrets/key" }'
 
 
 def check_header(name: str, value: HeaderValue, values: Mapping[str, ParameterValue]) -> None:
-    """Raises ValueError with the fix."""
+    """Check that a header has a valid name, and a text without a secret or a reference.
+
+    Raises ValueError with the fix.
+    """
     if not NAME_PATTERN.fullmatch(name):
         raise ValueError(f"{name!r} is no name of a header")
     if isinstance(value, str):

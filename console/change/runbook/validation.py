@@ -57,7 +57,7 @@ LOOP_ONLY_NAMES = {
 
 
 def validate_runbook(table: RunbookTable) -> None:
-    """Raises InvalidValueError with the path of the field."""
+    """Check all tables of a runbook. Raises InvalidValueError with the path of the field."""
     _check_parameters(table.parameters)
     names = [parameter.name for parameter in table.parameters]
     if not table.stages:
@@ -214,7 +214,7 @@ def _check_copy(stage: StageTable, path: str) -> None:
 
 
 def _check_parameter_types(stage: StageTable, path: str, parameters: Iterable[ParameterTable]) -> None:
-    """For the fields whose whole value can be a parameter."""
+    """Check the type of the parameter in each field whose whole value can be one."""
     by_text = {f"{{{parameter.name}}}": parameter for parameter in parameters}
     if isinstance(stage.command, str) and stage.command:
         command = by_text.get(stage.command)

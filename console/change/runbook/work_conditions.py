@@ -36,12 +36,12 @@ def list_work_questions(condition: str, snapshot: Snapshot, task: StageTask) -> 
 
 
 def _get_server_name(snapshot: Snapshot, task: StageTask) -> str:
-    """A machine stands for its server."""
+    """Return the server among the target's nodes, or else its first node."""
     return next(filter(snapshot.find_app_server, task.nodes), next(iter(task.nodes), ""))
 
 
 def _make_url_question(snapshot: Snapshot, task: StageTask) -> UrlQuestion:
-    """A value is encoded, so it can add neither a query nor a host."""
+    """Return the request of a URL test. Values are encoded, so that they can add neither a query nor a host."""
     stage = task.stage
     node = _get_server_name(snapshot, task)
     values = {name: quote(format_value(value)) for name, value in {**task.values, TARGET_PARAMETER: node}.items()}
@@ -72,7 +72,7 @@ def check_url(snapshot: Snapshot, task: StageTask) -> Check:
 
 
 def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> Check:
-    """The application has started after the last work on the target, so it cannot have older files in its memory.
+    """Check that the application has started after the last work on the target, so that it has no older files.
 
     If its host does not show that, a restart by this run counts, because its plan proves a stop and a start. Before the
     work, and in a dry run, it holds if such a restart is possible.
@@ -105,7 +105,7 @@ def _has_restarted(progress: RunbookProgress, server: str) -> bool:
 
 
 def check_series(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> Check:
-    """The members of the target would start with the series that they ran when the run reached it."""
+    """Check that the target's members would start with the series that they ran when the run reached it."""
     name = f"series of the database on {task.target}"
     found = []
     for member in _list_installed_members(snapshot, task):
@@ -124,6 +124,6 @@ def check_series(snapshot: Snapshot, task: StageTask, progress: RunbookProgress 
 
 
 def _list_installed_members(snapshot: Snapshot, task: StageTask) -> list[str]:
-    """A lab has no packages."""
+    """Return the members among the target's nodes; none in a lab, which has no packages."""
     nodes = filter(None, map(snapshot.find_node, () if is_lab(snapshot) else task.nodes))
     return [node.name for node in nodes if "member" in node.roles]

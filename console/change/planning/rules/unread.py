@@ -86,7 +86,10 @@ def _check_installations(snapshot: Snapshot, plan: Plan, servers: Collection[str
 
 
 def _find_installation_failure(snapshot: Snapshot, server: str) -> str:
-    """Empty if the server has answered, also if a file is missing or may not be read."""
+    """Return why a server's installation was not read.
+
+    It is empty if the server has answered, also if a file is missing or may not be read.
+    """
     installation = snapshot.find_installation(server)
     if installation is None:
         return NOT_READ_YET_REASON
