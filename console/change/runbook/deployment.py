@@ -56,7 +56,7 @@ def list_target_tasks(runbook: Runbook, task: StageTask) -> list[StageTask]:
 
 
 def list_early_copies(runbook: Runbook, task: StageTask) -> list[StageTask]:
-    """For the first stage of a target: its copies that no other work precedes (rule 1)."""
+    """Return a target's copies that no other work precedes (rule 1); none unless this is its first stage."""
     tasks = list_target_tasks(runbook, task) if task.is_first_for_target else ()
     return [each for each in takewhile(lambda each: _only_deploys(each.stage), tasks) if each.stage.copy]
 
@@ -72,7 +72,7 @@ def _only_deploys(stage: StageTable) -> bool:
 def _list_copy_questions(
     copies: Sequence[StageTask], snapshot: Snapshot, progress: RunbookProgress | None
 ) -> list[CopyQuestion]:
-    """None if the console does not make all these copies itself."""
+    """Return the questions that compare these copies; none unless the console makes all of them itself."""
     if is_lab(snapshot) or any(convert_to_manual_task(task, snapshot, progress) is not task for task in copies):
         return []
     return [make_copy_question(node, task.parameters) for task in copies for node in task.list_action_targets(snapshot)]
@@ -81,7 +81,10 @@ def _list_copy_questions(
 def list_first_questions(
     runbook: Runbook, task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None
 ) -> list[Question]:
-    """What must be read for rules 1 and 3, after the hosts of the early copies have been asked for their rights."""
+    """Return what must be read before a target's first stage (rules 1 and 3).
+
+    The hosts of the early copies must have been asked for their rights before.
+    """
     copies = _list_copy_questions(list_early_copies(runbook, task), snapshot, progress)
     servers = _list_started_servers(runbook, task, snapshot) if copies else ()
     return [*copies, *map(ApplicationStartQuestion, servers)]
@@ -95,7 +98,7 @@ def _list_started_servers(runbook: Runbook, task: StageTask, snapshot: Snapshot)
 def find_copy_refusal(
     runbook: Runbook, task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None
 ) -> str | None:
-    """Why the run must stop at this stage by rule 1."""
+    """Return why an early copy cannot be made, so that the run must stop (rule 1); None if all can."""
     for question in _list_copy_questions(list_early_copies(runbook, task), snapshot, progress):
         inspection = snapshot.get_inspection(question)
         if inspection.has_failed:
@@ -152,7 +155,7 @@ def explain_needless_deployment(
     progress: RunbookProgress | None,
     unloaded_files: Collection[Place] | None,
 ) -> str | None:
-    """Why all stages of a target are omitted by rule 3; None if they are not, and for any stage but the first."""
+    """Return why a target needs none of its stages (rule 3); None if it does, and for any stage but the first."""
     questions = _list_copy_questions(list_early_copies(runbook, task), snapshot, progress)
     if not questions or not all(_only_deploys(each.stage) for each in list_target_tasks(runbook, task)):
         return None
@@ -188,7 +191,7 @@ def _has_begun(progress: RunbookProgress, task: StageTask, places: Collection[Pl
 
 
 def list_final_questions(progress: RunbookProgress, snapshot: Snapshot) -> list[CopyQuestion]:
-    """What must be read for rule 4."""
+    """Return the questions that compare each copied file with its source at the end of the run (rule 4)."""
     if progress.is_rolling_back or not progress.runbook.has_copies:
         return []
     stages = [stage for group in progress.runbook.table.stages for stage in group.stages or [group]]
@@ -201,7 +204,7 @@ def list_final_questions(progress: RunbookProgress, snapshot: Snapshot) -> list[
 
 
 def list_differing_files(progress: RunbookProgress, snapshot: Snapshot) -> Iterator[str]:
-    """A sentence for each file that breaks rule 4, or that cannot be compared."""
+    """Yield a sentence for each file that differs from its source at the end, or cannot be compared (rule 4)."""
     for question in list_final_questions(progress, snapshot):
         inspection = snapshot.get_inspection(question)
         place = f"{question.path} on {get_machine_name(snapshot.nodes, question.node)}"

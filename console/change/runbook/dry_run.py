@@ -84,18 +84,18 @@ class DryRunStage(Immutable, kw_only=True):
     plan: Plan | None = None
     check: Check | None = None
     later_plan: Plan | None = None
-    """If it is not reached: the plan that it would have once the refusals before it are corrected."""
+    """The plan that a stage which is not reached would have once the refusals before it are corrected."""
     remaining_changes: tuple[str, ...] = ()
-    """If it would be refused: the changes of earlier stages that stay in effect when the runbook stops here."""
+    """The changes of earlier stages that stay in effect if this stage is refused, and the runbook stops here."""
     reboot_risks: str = ""
     """What may not come back after the reboot to which it leads; also a part of the message."""
     is_for_machine: bool = False
     election_count: int = 0
     leaves_takeover: bool = False
-    """After it, a member has a higher priority than the Primary, and has not taken over yet."""
+    """Whether a member has a higher priority than the Primary after this stage, and has not taken over yet."""
     command: ShownCommand | None = None
     host_notes: tuple[tuple[str, str], ...] = ()
-    """For a download: each machine of the site with its updates, or with the reason why it is left out."""
+    """Each machine of the site with its updates, or with the reason why it is left out; only for a download."""
     questions: tuple[Question, ...] = ()
     """What it depends on, beside the inspections of its plan."""
     further_keys: tuple[str, ...] = ()
@@ -103,17 +103,17 @@ class DryRunStage(Immutable, kw_only=True):
 
     @property
     def needs_person(self) -> bool:
-        """It is a question or a manual task."""
+        """Whether the stage is a question or a manual task."""
         return self.status == "asked" and self.check is None
 
     @property
     def has_warnings(self) -> bool:
-        """It would be refused, or one of its checks has failed with a warning."""
+        """Whether the stage would be refused, or one of its checks has failed with a warning."""
         return self.status == "refused" or self.is_untested or bool(self.plan and self.plan.is_safe_with_warnings)
 
     @property
     def is_untested(self) -> bool:
-        """Its condition cannot be tested, so the run would go on with a warning."""
+        """Whether its condition cannot be tested, so that the run would go on with a warning."""
         return self.status == "ok" and self.check is not None and self.check.result == "warning"
 
 
@@ -129,7 +129,7 @@ def dry_run(
     progress: RunbookProgress | None = None,
     unloaded_files: Collection[Place] | None = (),
 ) -> tuple[DryRunStage, ...]:
-    """Every stage in order. None is reached after a refused one, but those with a refusal of their own are named.
+    """Predict each stage. None is reached after a refused one, but those with a refusal of their own are named.
 
     With the run to resume in `progress`, its completed stages are omitted; one that is being rolled back has no others.
     """
@@ -239,7 +239,10 @@ def _predict_stages(
     progress: RunbookProgress | None,
     unloaded_files: Collection[Place] | None,
 ) -> Iterator[DryRunStage]:
-    """A refused plan is assumed to succeed. Without a plan, the stages that build on it cannot be predicted."""
+    """Yield the predicted result of each stage.
+
+    A refused plan is assumed to succeed. Without a plan, the stages that build on it cannot be predicted.
+    """
     refusals = set[str]()
     unpredictable_targets = set[str]()  # an empty name stands for all
     current = snapshot
@@ -284,7 +287,7 @@ def _predict_with_copies(
     progress: RunbookProgress | None,
     unloaded_files: Collection[Place] | None,
 ) -> Iterator[Prediction]:
-    """Like `_predict_with_reboot`, with what the files of a target mean for its first stage."""
+    """Predict a stage. The first one of a target also omits all of them, if its patch or its files are not needed."""
     hosts = (each for copy in list_early_copies(runbook, task) for each in list_host_questions(copy, snapshot))
     questions = (*hosts, *list_first_questions(runbook, task, snapshot, progress))
     if reason := explain_needless_patch(task, progress) or explain_needless_deployment(
@@ -316,7 +319,7 @@ def _predict_selection(
 
 
 def _list_reasons(refused: DryRunStage) -> set[str]:
-    """Each is named once: a broken file refuses both the stop and the start of its node."""
+    """Return the reasons of a refusal, so that each is named once: a broken file refuses both a stop and a start."""
     checks = refused.plan.blocking_checks if refused.plan else ()
     return {f"{check.name}: {check.actual}" for check in checks} or {refused.message}
 
@@ -324,7 +327,7 @@ def _list_reasons(refused: DryRunStage) -> set[str]:
 def _predict_with_reboot(
     runbook: Runbook, task: StageTask, snapshot: Snapshot, planner: PlanFactory, progress: RunbookProgress | None
 ) -> Iterator[Prediction]:
-    """Like `_predict_task`, with the results of "after a reboot"."""
+    """Predict a stage, with the results of the tests "after a reboot" and of its target's early copies."""
     nodes = list_nodes_to_reboot(runbook, snapshot, task, progress)
     refusal = find_reboot_refusal(snapshot, nodes) or find_copy_refusal(runbook, task, snapshot, progress)
     risks = describe_reboot_risks(snapshot, nodes)
@@ -343,7 +346,10 @@ def _predict_with_reboot(
 
 
 def _predict_download(runbook: Runbook, task: StageTask, snapshot: Snapshot) -> DryRunStage:
-    """The lists of the hosts may be old, so the later stages are planned also for one without updates."""
+    """Predict the stage `download`.
+
+    The lists of the hosts may be old, so the later stages are planned also for one without updates.
+    """
     outlook = predict_patch(runbook, task.values, task.fill_placeholders(task.stage.download), snapshot)
     result = DryRunStage(
         key=task.key,
@@ -452,7 +458,10 @@ def _predict_condition(
 
 
 def _predict_work_condition(condition: str, task: StageTask, snapshot: Snapshot) -> DryRunStage:
-    """The work before it decides the result. Only a URL that can never be requested is refused now."""
+    """Predict a stage that tests the result of work.
+
+    The work before it decides the result. Only a URL that can never be requested is refused now.
+    """
     result = DryRunStage(key=task.key, title=task.title, status="ok", message="tested when it is reached")
     if condition != URL_CONDITION:
         return result
@@ -500,7 +509,10 @@ def _show_command(task: StageTask, plan: Plan, snapshot: Snapshot) -> ShownComma
 
 
 def _predict_takeover(snapshot: Snapshot, plan: Plan) -> Snapshot:
-    """A member with the highest priority takes over soon after its start, which ends any freeze."""
+    """Return the snapshot with the Primary that follows from a start in this plan.
+
+    A member with the highest priority takes over soon after its start, which ends any freeze.
+    """
     preferred = find_preferred_member(snapshot.replica_set)
     if preferred is None or not any(step.op.started_service == preferred.name for step in plan.steps):
         return snapshot

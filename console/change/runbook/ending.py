@@ -26,11 +26,11 @@ class RunbookResult(Immutable, kw_only=True):
     notes: tuple[str, ...] = ()
     """What else was observed, or could not be measured."""
     state_by_machine: dict[str, str] = field(default_factory=dict)
-    """Only after a rollback."""
+    """What is true of each machine; only after a rollback."""
 
 
 class RunbookEnding:
-    """Judges one run."""
+    """Decides the outcome of one runbook run."""
 
     def __init__(self, context: RunbookContext, trials: ServerTrials) -> None:
         self._context = context

@@ -30,7 +30,7 @@ class MachineRow(Immutable, kw_only=True):
 
     name: str
     cells: dict[str, str]
-    """By their COLUMNS; without those about which the run knows nothing."""
+    """The texts by their COLUMNS, without those about which the run knows nothing."""
     packages: tuple[PackageChange, ...] = ()
 
 
@@ -39,9 +39,9 @@ class MachineWork(msgspec.Struct, kw_only=True):
 
     omission: events.MachineOmitted | None = None
     listing: events.PackagesListed | None = None
-    """The first one that could be read, or else the newest."""
+    """The first list of packages that could be read, or else the newest attempt."""
     comparison: events.PackagesCompared | None = None
-    """The newest one; None while a stage may be changing packages."""
+    """The newest comparison of packages; None while a stage may be changing them."""
     added_packages: set[str] = msgspec.field(default_factory=set)
     removed_packages: set[str] = msgspec.field(default_factory=set)
     updates: events.UpdatesRead | None = None
@@ -52,21 +52,21 @@ class MachineWork(msgspec.Struct, kw_only=True):
     absent_since: datetime | None = None
     ended_absences_s: list[float] = msgspec.field(default_factory=list)
     are_absences_known: bool = False
-    """Version 0.8.0 has not recorded which changes were restarts."""
+    """Whether the records show all absences. Version 0.8.0 has not recorded which changes were restarts."""
 
     @property
     def known_packages(self) -> frozenset[str] | None:
-        """Those that were installed at the last comparison; None if that is unknown."""
+        """The packages that were installed at the last comparison; None if that is unknown."""
         first = unpack_packages(self.listing.packages) if self.listing and self.listing.packages else None
         return None if first is None else (first - self.removed_packages) | self.added_packages
 
     @property
     def is_left_out(self) -> bool:
-        """It may have updates, but the patch is not for it."""
+        """Whether the patch is not for this machine, although it may have updates."""
         return self.omission is not None and not self.omission.is_up_to_date
 
     def add_comparison(self, event: events.PackagesCompared) -> None:
-        """A package that has its first version again has not changed."""
+        """Add the differences of one comparison. A package that has its first version again has not changed."""
         self.comparison = event
         added = self.added_packages | set(event.added)
         removed = self.removed_packages | set(event.removed)
@@ -116,11 +116,11 @@ class MachineLog:
         """The nodes that were in service when their change began, until the next record shows its effect."""
 
     def get_work(self, machine: str) -> MachineWork:
-        """An empty one for a machine without records."""
+        """Return the work on a machine; it is empty for a machine without records."""
         return self.work_by_machine.get(machine) or MachineWork()
 
     def name_machine(self, node: Node) -> str:
-        """The name under which the run knows it, because that of a machine which only SSH identifies can change."""
+        """Return the run's name for a node's machine, because the name of one that only SSH identifies can change."""
         return self._machine_by_node.get(node.name, node.machine_name)
 
     def apply(self, event: events.RunbookJournalEvent, at: datetime) -> None:
@@ -135,7 +135,7 @@ class MachineLog:
             self._update_absences(at)
 
     def list_rows(self) -> list[MachineRow]:
-        """Those that were left out come last."""
+        """Return one row for each machine; those that were left out come last."""
         ordered = sorted(self.work_by_machine.items(), key=lambda pair: pair[1].is_left_out)
         return [row for name, work in ordered if (row := work.make_row(name)).cells]
 

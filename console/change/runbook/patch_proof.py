@@ -29,7 +29,7 @@ MAX_PACKAGES_PER_RECORD = 200
 
 
 class PatchObserver:
-    """Records its readings, and lets none of them fail a stage. Its methods raise JournalError."""
+    """Reads and records what the stages do to their hosts. No reading fails a stage; its methods raise JournalError."""
 
     def __init__(self, context: RunbookContext) -> None:
         self._context = context
@@ -37,7 +37,10 @@ class PatchObserver:
         self._machines = context.progress.machines
 
     async def list_packages(self, task: StageTask) -> None:
-        """Before the work of a stage. A machine is listed once, so that all comparisons add up."""
+        """Record the installed packages before the work of a stage.
+
+        A machine is listed once, so that comparisons add up.
+        """
         for machine, node in self._list_changed_hosts(task).items():
             packages = None
             problem = None
@@ -50,14 +53,17 @@ class PatchObserver:
             await self._context.record(listed)
 
     async def compare_packages(self, task: StageTask) -> None:
-        """After the work of a stage (rules 1 and 2)."""
+        """Record which packages a stage has changed, and which updates are still pending (rules 1 and 2)."""
         for machine, node in self._list_changed_hosts(task).items():
             await self._record_changes(task.key, machine, node)
             if await self._installs_all_updates(task, node):
                 await self._record_updates(task.key, machine, node)
 
     async def judge_reboot(self, task: StageTask, *, has_rebooted: bool = False) -> None:
-        """After a stage that reboots or is left out, and when a host answers again (rule 3)."""
+        """Record whether the machine was rebooted, and runs its newest kernel (rule 3).
+
+        That is due after a stage that reboots or is left out, and when a host answers again.
+        """
         progress = self._context.progress
         follows_reboot = task.stage.wait == HOST_ANSWERS_CONDITION and progress.runbook.expects_reboots
         if not (task.stage.reboot or follows_reboot):
@@ -76,7 +82,7 @@ class PatchObserver:
                 await self._context.record(make_omitted_reboot_record(task.key, machine, need))
 
     def warn_before_reboot(self, task: StageTask) -> str | None:
-        """What to do after it, if this stage reboots the machine of the console."""
+        """Return what the operator must do afterwards, if this stage reboots the machine of the console."""
         progress = self._context.progress
         hosts = self._find_hosts(task.nodes[:1] if task.stage.reboot else ())
         return warn_of_own_machine(progress.runbook, task.values, self._session.snapshot, hosts, progress.id)
@@ -152,7 +158,7 @@ def make_updates_record(key: str, machine: str, updates: Sequence[PendingUpdate]
 
 
 def make_omitted_reboot_record(key: str, machine: str, need: Inspection) -> events.RebootJudged:
-    """For a machine that was not rebooted, from the answer to a RebootNeedQuestion."""
+    """Return the record for a machine that was not rebooted, from the answer to a RebootNeedQuestion."""
     result = need.verification
     if result and result.is_passed is False:
         return events.RebootJudged(stage=key, machine=machine, message=f"no, but due ({result.detail})", is_due=True)

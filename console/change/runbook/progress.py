@@ -62,7 +62,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     first_cluster_state: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """State of the cluster before the first stage."""
     changed_nodes: set[str] = msgspec.field(default_factory=set)
-    """Nodes that this run has changed since then."""
+    """The nodes that this run has changed since the last comparison."""
     current_stage: str = ""
     """Key of the newest stage that was reached."""
     boot_ids: dict[str, str] = msgspec.field(default_factory=dict)
@@ -70,7 +70,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     versions: dict[str, str] = msgspec.field(default_factory=dict)
     """What each member of a target ran when that target was first reached."""
     process_ids: dict[str, dict[str, int]] = msgspec.field(default_factory=dict)
-    """By the key of a stage: the main processes of its machine when it was first reached."""
+    """The main processes of a stage's machine when it was first reached, by the key of the stage."""
     tests_failing_before: set[str] = msgspec.field(default_factory=set)
     """The keys of the URL tests that have failed before their target was changed."""
     worked_at_by_target: dict[str, datetime] = msgspec.field(default_factory=dict)
@@ -78,9 +78,9 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     manual_copies: set[str] = msgspec.field(default_factory=set)
     """The keys of the copies that were left to the operator, who has made them."""
     reached_stages: list[str] = msgspec.field(default_factory=list)
-    """Their keys, in the order in which they were first reached."""
+    """The keys of the stages that were reached, in the order in which they first were."""
     old_fingerprints: dict[str, str] = msgspec.field(default_factory=dict)
-    """Of the certificate that each target has served before a renewal; empty: unknown."""
+    """The fingerprint of the certificate that each target has served before a renewal; empty if it is unknown."""
     certificate_paths: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     """The files that a renewal replaces on each target; none: unknown."""
     changed_at_by_target: dict[str, datetime] = msgspec.field(default_factory=dict)
@@ -89,9 +89,9 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     """The drained servers that still had clients at the end. This is not stored."""
     result_reasons: list[str] = msgspec.field(default_factory=list)
     result_notes: list[str] = msgspec.field(default_factory=list)
-    """Both as in `RunbookResult`. Only the message of the end stores them."""
+    """The `notes` of the `RunbookResult`, as `result_reasons` has its `reasons`. Only the last message stores them."""
     missed_members: set[str] = msgspec.field(default_factory=set)
-    """Those that a selector has left out, because they were not available."""
+    """The members that a selector has left out, because they were not available."""
     failed_servers: dict[str, str] = msgspec.field(default_factory=dict)
     """The servers that have failed their trial, each with the key of the stage that had returned it."""
     state_by_machine: Mapping[str, str] = msgspec.field(default_factory=dict)
@@ -102,11 +102,11 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     outcome: str = ""
     """The `result` in the word that runbooks store and show; empty while it has not ended."""
     is_rolling_back: bool = False
-    """The run is being rolled back."""
+    """Whether the run is being rolled back."""
     was_taken_over: bool = False
-    """Its values have come through the database."""
+    """Whether the run was taken over, so that its values have come through the database."""
     former_operators: set[str] = msgspec.field(default_factory=set)
-    """Those from whom it was taken over."""
+    """The operators from whom it was taken over."""
     owner_process: Mapping[str, Any] = msgspec.field(default_factory=dict)
     """The process that started or resumed it."""
 

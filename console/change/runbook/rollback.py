@@ -34,7 +34,10 @@ from console.cluster.snapshot.machines import get_machine_name
 MANUAL_KEY = "manual"
 DOUBT_TITLE = "clients may have written"
 DOUBT_KEY = "unknown clients"
-"""It has a space, so that it cannot be the name of a target. So have the following ones."""
+"""The end of the key of the question whether clients have written.
+
+It has a space, so that it cannot be the name of a target. So have the following ones.
+"""
 FAILING_SERVER_KEY = "failing server out"
 HEALTHY_NODE_KEY = "healthy node back"
 RESTORED_SERVER_KEY = "restored server back"
@@ -43,7 +46,7 @@ RESTORE_KEY = "restore on"
 OUT_AGAIN_KEY = "out again"
 TEST_AGAIN_KEY = "test again"
 RELOADING_ACTIONS = ("reload", "rotate-certificates")
-"""Like a restart, they only make a process load its files."""
+"""The actions that only make a process load its files, as a restart does."""
 WITHDRAWING_EFFECTS = (Effect.DRAIN, Effect.MAINT, Effect.STOP)
 
 
@@ -51,20 +54,26 @@ class PendingRollback(Immutable, kw_only=True):
     """One change that is still in effect."""
 
     key: str
-    """That of its stage."""
+    """The key of its stage."""
     description: str
     task: StageTask | None
-    """Rolls it back; None if that is impossible."""
+    """The task that rolls the change back; None if that is impossible."""
     run_id: str = ""
     """The interrupted run to roll back; empty: the task needs a new plan."""
     is_work: bool = False
-    """It reverses a manual task or a command, whose result clients may have used."""
+    """Whether it reverses a manual task or a command, whose result clients may have used."""
     loads_files: bool = False
-    """Its stage has made a process load the files of earlier work, so it comes after the rollback of that work."""
+    """Whether its stage has made a process load the files of earlier work.
+
+    It then follows the rollback of that work.
+    """
     is_for_deployment: bool = False
-    """It is a part of the way back of a target that has got files, so it also runs after that target has returned."""
+    """Whether it belongs to the rollback of a target that has got files.
+
+    It then runs even after that target's return.
+    """
     nodes: tuple[str, ...] = ()
-    """Those that its stage has changed; none: the stage does not say."""
+    """The nodes that its stage has changed; none if the stage does not say."""
     leftover: str = ""
     """What is not as before unless the task has run; empty if nothing is."""
     is_leftover_certain: bool = True
@@ -131,14 +140,17 @@ def explain_reverted_change(
 
 
 def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float) -> str:
-    """For a plan that has not been reverted: why its effect cannot be confirmed either; empty if it can."""
+    """Return why the effect of a plan that was not reverted cannot be confirmed either; empty if it can."""
     proof = _make_lasting_proof(plan, progress, snapshot)
     result = proof.evaluate(snapshot, since_s) if proof else None
     return "" if result is None or result.is_satisfied else result.message
 
 
 def _make_lasting_proof(plan: Plan, progress: RunbookProgress, snapshot: Snapshot) -> Proof | None:
-    """Without the stop of its target, because a reboot may start that again."""
+    """Return the proof that a completed plan is still in effect; None if it has none.
+
+    It leaves out the stop of the target, because a reboot may start that again.
+    """
     steps = [step for step in plan.main_steps if not _stops_target(plan, step) and not step.op.writes_only_files]
     proof = steps[-1].op.make_recheck_proof(steps[-1].proof) if steps else None
     lasting: Proof | None = drop_balancers(proof, _list_withdrawn_balancers(progress, snapshot), substitute=None)
@@ -225,7 +237,7 @@ def _is_closed_restart(run: RunState) -> bool:
 def _complete_deployments(
     progress: RunbookProgress, records: Sequence[Record], rollbacks: Sequence[PendingRollback], snapshot: Snapshot
 ) -> list[PendingRollback]:
-    """Each target that has got files leaves again before their restore, and is tested afterwards.
+    """Return the rollbacks so that each target that has got files leaves before their restore, and is tested after it.
 
     That needs a way back for all work on it. Otherwise a target that has returned stays whole, and in service.
     """
@@ -287,7 +299,10 @@ def _list_tests(progress: RunbookProgress, tasks: Sequence[StageTask]) -> Iterat
 
 
 def _move_repeats_after_restores(rollbacks: Sequence[PendingRollback], snapshot: Snapshot) -> list[PendingRollback]:
-    """Each repeat follows the last rollback of earlier work on its machine. Without such work, it is not needed."""
+    """Return the rollbacks with each repeat after the last rollback of earlier work on its machine.
+
+    Without such work, the repeat is not needed.
+    """
     ordered: list[PendingRollback] = []
     for rollback in reversed(rollbacks):  # in the order of the run, to be reversed at the end
         index = _find_first_work(ordered, rollback, snapshot) if rollback.loads_files else None
@@ -313,7 +328,7 @@ def _find_first_work(earlier: Sequence[PendingRollback], repeat: PendingRollback
 def _list_returns_of_failed_servers(
     progress: RunbookProgress, rollbacks: Sequence[PendingRollback], snapshot: Snapshot
 ) -> Iterator[PendingRollback]:
-    """For those that have left after a failed trial, if work on them is reversed and no other rollback returns them."""
+    """Yield `ready` for each server that has failed its trial, if its work is reversed and nothing else returns it."""
     for name, key in progress.failed_servers.items():
         own = _make_return(key, name)
         is_returned = any(other.returns_node and name in other.nodes for other in rollbacks)
@@ -324,7 +339,7 @@ def _list_returns_of_failed_servers(
 def _list_work_rollbacks(
     progress: RunbookProgress, records: Sequence[Record], snapshot: Snapshot
 ) -> Iterator[PendingRollback]:
-    """Of manual tasks, commands and copies. One that was only begun counts too, because it may have failed halfway."""
+    """Yield the rollbacks of manual tasks, commands and copies. One that was only begun counts: it may be half done."""
     started = [(key, run) for key, run in list_command_runs(progress, records) if run.has_sent_changes]
     for key in progress.reached_stages:
         task = find_task(progress, key)
@@ -344,7 +359,7 @@ def _list_work_rollbacks(
 
 
 def _list_restores(progress: RunbookProgress, records: Sequence[Record], task: StageTask) -> Iterator[PendingRollback]:
-    """One for each node to which a copy was tried. Only its host knows how far that has come."""
+    """Yield a restore for each node to which a copy was tried. Only its host knows how far that has come."""
     path = task.fill_placeholders(task.stage.to)
     ids = {node: id for (key, node), id in progress.action_run_ids.items() if key == task.key}
     if task.key in progress.manual_copies:
@@ -389,7 +404,7 @@ def _list_named_nodes(task: StageTask, snapshot: Snapshot) -> tuple[str, ...]:
 def _make_work_rollback(
     progress: RunbookProgress, task: StageTask, nodes: tuple[str, ...], *, is_done: bool
 ) -> PendingRollback | None:
-    """None for a stage that is no work, and for a manual task that the operator has not done."""
+    """Return the rollback of work; None for a stage that is no work, and for a manual task that was not done."""
     stage = task.stage
     title = get_stage_title(progress.runbook, task.key)
     leftover = f"'{stage.name}' has no rollback"
@@ -532,7 +547,7 @@ def make_doubt_question(key: str, doubt: str) -> StageTask:
 
 
 def describe_rollback_key(key: str) -> str:
-    """`roll back stage 4 for app1`, for the key of a task that this module has made."""
+    """Return a text such as `roll back stage 4 for app1`, for the key of a task that this module has made."""
     number, *inner = get_rolled_back_key(key).split("/")
     target = key.rpartition("/")[2]
     if target == DOUBT_KEY:
@@ -551,7 +566,7 @@ def describe_rollback_key(key: str) -> str:
 
 
 def _list_change_rollbacks(progress: RunbookProgress, records: Sequence[Record]) -> Iterator[PendingRollback]:
-    """Of the actions. A rollback restores the state before the first change of each aspect."""
+    """Yield the rollbacks of the actions. Each restores the state before the first change of one aspect of a node."""
     first: dict[tuple[str, str], tuple[str, RunState]] = {}
     for (key, target), id in progress.action_run_ids.items():
         run = find_run(records, id)
@@ -589,7 +604,10 @@ def _make_change_rollback(progress: RunbookProgress, key: str, target: str, run:
 
 
 def _make_task(progress: RunbookProgress, key: str, reversal: ReverseAction) -> StageTask:
-    """The consent to a downtime does not cover a rollback that takes a server out."""
+    """Return the task that rolls back the change of a stage.
+
+    The consent to a downtime does not cover a rollback that takes a server out.
+    """
     position = find_stage_position(progress.runbook, key)
     is_in_downtime = position is not None and position.stage.downtime
     task = make_action_task(key, reversal, reversal.target)

@@ -36,14 +36,14 @@ PATTERN_AND_HINT_BY_FIELD = {
 
 
 def check_field(name: str, value: ParameterValue) -> None:
-    """Raises PlanError unless this is a valid `to`, `owner` or `mode`."""
+    """Raise PlanError unless this is a valid `to`, `owner` or `mode`."""
     pattern, hint = PATTERN_AND_HINT_BY_FIELD[name]
     if not (isinstance(value, str) and pattern.fullmatch(value)):
         raise PlanError(f"expected {hint}, got {value!r}", parameter=name)
 
 
 def make_copy_question(target: str, parameters: Mapping[str, ParameterValue]) -> CopyQuestion:
-    """Raises PlanError."""
+    """Return the question that compares the local file with that on the host. Raises PlanError."""
     for name in PATTERN_AND_HINT_BY_FIELD:
         check_field(name, parameters.get(name, ""))
     mode = str(parameters.get("mode", ""))
@@ -61,7 +61,7 @@ def get_copied_path(title: str) -> str:
 
 
 def plan_copy(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Raises PlanError."""
+    """Plan the copy; the plan has no step if the host has that file already. Raises PlanError."""
     if not snapshot.find_node(target):
         raise PlanError.from_unknown_name("node", target, [node.name for node in snapshot.nodes])
     question = make_copy_question(target, parameters)
@@ -98,7 +98,7 @@ def plan_copy(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
 
 
 def describe_change(found: FileComparison) -> str:
-    """`new content; owner root:parse, mode 640`."""
+    """Return what the copy changes, such as `new content; owner root:parse, mode 640`."""
     if found.is_unchanged:
         return "unchanged"
     if found.present_rights is None:
@@ -135,7 +135,7 @@ def plan_restore(snapshot: Snapshot, target: str, parameters: Mapping[str, Param
 
 
 def _add_risk(plan: Plan, snapshot: Snapshot, target: str) -> Plan:
-    """Rule 1."""
+    """Return the plan with a risk if its target is in service, where a program may read the file at once (rule 1)."""
     if target not in list_nodes_in_service(snapshot, target):
         return replace(plan, reassurance=f"{target} is out of service")
     text = f"{target} is in service, and may use the file at once"

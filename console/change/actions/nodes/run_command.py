@@ -34,12 +34,12 @@ NAME = "run-command"
 ID_PARAMETER = "id"
 ID_PATTERN = re.compile(r"[0-9a-f]*")
 REBOOT_ARGV = ("sh", "-c", "sleep 2; exec reboot")
-"""The pause lets the host confirm the start."""
+"""The command that reboots a host. The pause lets the host confirm the start."""
 LAB_PROGRAM = "echo"
 LAB_UPDATE_COMMAND = f"{LAB_PROGRAM} 0 packages upgraded, because this is a lab"
 START_TIMEOUT_S = 60.0
 RESULT_MARGIN_S = 120.0
-"""After the time limit, for a host that must first be reached again."""
+"""The further wait after a command's time limit, for a host that must first be reached again."""
 MAX_TIMEOUT_S = 7 * 86400.0
 MAX_SHOWN_LENGTH = 4000
 LINE_BREAK_SIGN = " ↵ "
@@ -47,7 +47,7 @@ PLAIN_TEXT_PATTERN = re.compile(r"[\w./-]+(?: [\w@%+=:,./ -]*)?")
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
-    """Raises PlanError."""
+    """Plan to start the command, and to wait for its result. Raises PlanError."""
     question = make_question(target, parameters)
     if question.node and not snapshot.find_node(target):
         raise PlanError.from_unknown_name("node", target, [node.name for node in snapshot.nodes])
@@ -86,7 +86,7 @@ def find_refusal(host: CommandHost, user: str) -> str:
 
 
 def describe_work(command: Command) -> str:
-    """`as root, for at most 1 h: dnf upgrade -y`."""
+    """Return a text such as `as root, for at most 1 h: dnf upgrade -y`."""
     line = describe_command(command.argv)
     folder = f", in {clean(command.folder)}" if command.folder else ""
     return f"as {command.user or 'you'}{folder}, for at most {format_rounded_duration(command.timeout_s)}: {line}"
@@ -105,7 +105,7 @@ def _name_program(argv: Sequence[str]) -> str:
 
 
 def _list_plain_words(argv: Sequence[str]) -> tuple[str, ...]:
-    """Its words; none for a text that only a shell can split."""
+    """Return the words of a command; none for a text that only a shell can split."""
     text = find_shell_text(argv)
     if text is None:
         return tuple(argv)
@@ -113,7 +113,10 @@ def _list_plain_words(argv: Sequence[str]) -> tuple[str, ...]:
 
 
 def _make_command(node: str, parameters: Mapping[str, ParameterValue], host: CommandHost) -> Command:
-    """Raises PlanError, because the parameters may come from a shared run."""
+    """Return the command that the parameters describe.
+
+    Raises PlanError if they are damaged, as a shared run's may be.
+    """
     try:
         argv = tuple(shlex.split(str(parameters["command"])))
     except ValueError:
@@ -137,7 +140,7 @@ def _make_command(node: str, parameters: Mapping[str, ParameterValue], host: Com
 
 
 def _make_steps(command: Command, place: str, rollback: str, boot_id: str) -> tuple[Step, ...]:
-    """Only a reboot has a `boot_id`."""
+    """Return the step that starts the command, and the one that waits for it. Only a reboot has a `boot_id`."""
     start = Step(
         description=f"on {place}, {describe_work(command)}",
         op=StartCommand(command),
