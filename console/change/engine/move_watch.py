@@ -118,7 +118,7 @@ class MoveWatch:
         await wait_until(is_decided, MAX_DECISION_TIME_S)
 
     async def wait_for_recovery(self) -> None:
-        """After the rollback, wait until no probe is interrupted any more."""
+        """Wait, after the rollback, until no probe is interrupted any more."""
         await wait_until(lambda: not any(series.is_interrupted for series in self._series), MAX_DECISION_TIME_S)
 
     def _judge(self, snapshot: Snapshot) -> str:

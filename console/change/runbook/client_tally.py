@@ -46,7 +46,7 @@ class ClientTally:
 
     @property
     def summary(self) -> str:
-        """`none of 1804 requests failed; writes paused for 1.1 s`; empty if there is nothing to report."""
+        """What clients got, such as `none of 1804 requests failed`; empty if there is nothing to report."""
         return self.summarize_until(self._last_reading)
 
     def summarize_until(self, reading: ServiceReading) -> str:

@@ -91,12 +91,12 @@ class StageTask(Immutable, kw_only=True):
 
     @property
     def title(self) -> str:
-        """Its name and target as the journal stores them, and as scripts get them."""
+        """The stage's name and target as the journal stores them, and as scripts get them."""
         return f"{self.stage.name}: {self.target}" if self.target else self.stage.name
 
     @property
     def label(self) -> str:
-        """Its name and target as people read them: `stop app1`."""
+        """The stage's name and target as people read them: `stop app1`."""
         return format_stage_label(self.stage.name, self.target)
 
     def fill_placeholders(self, template: str) -> str:

@@ -536,7 +536,7 @@ def _reverse_stage(stage: StageTable) -> StageTable:
 
 
 def make_doubt_question(key: str, doubt: str) -> StageTask:
-    """Asked before the rollback of this manual stage, if it is unknown whether clients have used its result."""
+    """Return the question whether to roll back a manual stage although clients may have used its result."""
     lines = (
         f"It is unknown whether clients have reached a server meanwhile: {doubt}. A restore would lose their writes.",
         "To keep what is installed, answer no, and return the servers with `ready`.",

@@ -175,7 +175,7 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         )
 
     def list_word_lists(self) -> list[tuple[str, list[str]]]:
-        """Its command and its rollback with the names of their fields, as far as they are lists of words."""
+        """Return the stage's command and rollback, each with its field name, if it is a list of words."""
         fields = ("command", self.command), ("rollback", self.rollback)
         return [(field, words) for field, words in fields if isinstance(words, list) and words]
 

@@ -41,7 +41,7 @@ class Ready(Immutable):
 
 
 class Restored(Immutable):
-    """After a restart, the server has the states that it has now."""
+    """The server is back, after a restart, in the states that it has now."""
 
     must_work: bool
     """Whether a server that is ready now must pass every health check again."""
