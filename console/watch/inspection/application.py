@@ -35,7 +35,10 @@ OPT_OUT_FIX = "if `service` does have the application, set `check_application = 
 async def verify_application(
     plugins: PluginInstances, node: Node, ports: Collection[int]
 ) -> tuple[Verification | None, Verification | None]:
-    """The results for its service and for its size; None where there is nothing to test. Never raises."""
+    """Test that the `service` and the `size` of a server name its application. Never raises.
+
+    Each of the two results is None where there is nothing to test.
+    """
     reader = plugins.host_facts
     services = _list_named_services(plugins.services.get(node.name))
     is_wanted = "app" in node.roles and ports and services and services[0].checks_application
@@ -107,7 +110,10 @@ def judge_table(path: RequestPath, node: Node, table: str, named: Sequence[Named
 
 
 def _is_application_certain(path: RequestPath, plugin: str) -> bool:
-    """A service of another plugin may be in the table all the same: a unit can run a container."""
+    """Whether the application that was found is certainly missing from the table.
+
+    A service of another plugin may be in the table all the same: a unit can run a container.
+    """
     has_evidence = bool(path.proxies) or path.applications[0].uses_database
     return has_evidence and not path.doubt and all(each.plugin == plugin for each in path.applications)
 
@@ -130,7 +136,9 @@ def _is_covered(service: PathService, table: str, named: Sequence[NamedService])
 
 
 def _has_name(service: PathService, own: NamedService, further: Sequence[str] = ()) -> bool:
-    """systemd takes `nginx` for `nginx.service`, and `docker` may be another name of Podman."""
+    """Whether a service on the path of the requests is the one that the cluster file names. systemd takes `nginx` for
+    `nginx.service`, and `docker` may be another name of Podman.
+    """
     is_same_kind = (service.plugin == "systemd") == (own.plugin == "systemd")
     names = {service.name, *service.aliases, *further}
     return is_same_kind and not names.isdisjoint((own.name, f"{own.name}.service"))

@@ -27,7 +27,7 @@ from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.service_group import combine_verifications
 
 START_TEST_TIMEOUT_S = 8.0
-"""A start is often a repair, which must not wait long for a test."""
+"""The time limit of the test before a start. A start is often a repair, which must not wait long."""
 
 
 class StopInspector:
@@ -45,7 +45,7 @@ class StopInspector:
         return Inspection(request=question.request, verification=result)
 
     async def inspect_start(self, question: StartQuestion) -> Inspection:
-        """Raises Refused if the node has no service."""
+        """Test the files that a node would load at its start. Raises Refused if the node has no service."""
         snapshot = self._get_snapshot()
         service = self._plugins.get_service(question.node)
         node = _require_node(snapshot, question.node)
@@ -54,14 +54,14 @@ class StopInspector:
         return Inspection(request=question.request, verification=result)
 
     async def inspect_application_start(self, question: ApplicationStartQuestion) -> Inspection:
-        """Raises Refused if that cannot be read."""
+        """Read when the application of a server was started. Raises Refused if that cannot be read."""
         snapshot = self._get_snapshot()
         node = _require_node(snapshot, question.node)
         start = await read_application_start(self._plugins, node, _list_server_ports(snapshot, node.name))
         return Inspection(request=question.request, application_start=start)
 
     async def inspect_stop(self, question: StopQuestion) -> Inspection:
-        """Raises Refused if the node has no service."""
+        """Test that the service runs this node, and would start again. Raises Refused if the node has no service."""
         name = question.node
         snapshot = self._get_snapshot()
         service = self._plugins.get_service(name)
@@ -127,7 +127,10 @@ def _require_node(snapshot: Snapshot, name: str) -> Node:
 
 
 def _drop_running_programs(snapshot: Snapshot, node: Node, programs: dict[str, object]) -> dict[str, object]:
-    """The service of a node with several roles may run only one of them; a start leaves a running program alone."""
+    """Return the programs that a start would run.
+
+    The service of a node with several roles may run only one of them; a start leaves a running program alone.
+    """
     if len(node.roles) == 1:
         return programs
     parts = {"member": snapshot.find_member(node.name), "balancer": snapshot.find_balancer(node.name)}

@@ -42,11 +42,11 @@ class ChangeSummary(Immutable, kw_only=True):
     reason: str
     outcome: str
     has_ended_hold: bool = False
-    """Always false in the documents of version 0.5.0 and earlier."""
+    """Whether the run has ended the hold of its target. Always false in the documents of version 0.5.0 and earlier."""
     waits_for_copy: bool = False
-    """It runs, but holds no lease. Always false in the documents of version 0.6.0 and earlier."""
+    """Whether it runs, but holds no lease. Always false in the documents of version 0.6.0 and earlier."""
     ended_at_s: UnixTime | None = None
-    """None while it runs, and in the documents of version 0.7.0 and earlier."""
+    """When it ended; None while it runs, and in the documents of version 0.7.0 and earlier."""
     client_impact: str = ""
 
     @property
@@ -67,7 +67,10 @@ class ChangeSummary(Immutable, kw_only=True):
 
     @property
     def has_returned_target(self) -> bool:
-        """A `start` that ends no hold leaves its server disabled, so its effect alone does not show this."""
+        """Whether the run has put its target back into service.
+
+        A `start` that ends no hold leaves its server disabled, so its effect alone does not show this.
+        """
         return self.has_ended_hold or (self.outcome == Outcome.DONE and self.activity.effect is Effect.READY)
 
 
@@ -89,14 +92,14 @@ class SharedRun(Immutable, kw_only=True, tag="work"):
     """The stage or step that it has reached."""
     owner: str
     journal_id: str
-    """Only a console with this journal may continue it; empty during a takeover."""
+    """The journal of the only console that may continue it; empty during a takeover."""
     former_journal_ids: tuple[str, ...] = ()
-    """One for each takeover."""
+    """The journals of its former owners, one for each takeover."""
     is_unfinished: bool
     heartbeat_ttl_s: float = field(name="running_for_s")
-    """It counts as running for this time after each write; 0: it does not run."""
+    """How long it counts as running after each write; 0 if it does not run."""
     content_digest: str
-    """Empty: its records are too large to be shared."""
+    """The digest of its shared records; empty if they are too large to be shared."""
 
     @property
     def id(self) -> str:
