@@ -57,7 +57,7 @@ async def verify_application(
 
 
 async def read_application_start(plugins: PluginInstances, node: Node, ports: Collection[int]) -> ApplicationStart:
-    """That of the application itself, also if `service` lacks it. Raises Refused if it is unknown."""
+    """Return when the application itself started, also if `service` lacks it. Raises Refused if that is unknown."""
     reader = plugins.host_facts
     if node.name not in plugins.shell_name_by_node or not supports(reader, ReadsApplicationStart):
         raise Refused("its host is not read")
@@ -136,8 +136,9 @@ def _is_covered(service: PathService, table: str, named: Sequence[NamedService])
 
 
 def _has_name(service: PathService, own: NamedService, further: Sequence[str] = ()) -> bool:
-    """Whether a service on the path of the requests is the one that the cluster file names. systemd takes `nginx` for
-    `nginx.service`, and `docker` may be another name of Podman.
+    """Whether a service on the path of the requests is the one that the cluster file names.
+
+    systemd takes `nginx` for `nginx.service`, and `docker` may be another name of Podman.
     """
     is_same_kind = (service.plugin == "systemd") == (own.plugin == "systemd")
     names = {service.name, *service.aliases, *further}

@@ -170,7 +170,7 @@ def encode_summary(summary: DocumentSummary) -> str:
 
 
 def decode_summary(text: str) -> DocumentSummary:
-    """Raises ValueError, whose message completes "The document …"."""
+    """Return the summary in a stored text. Raises ValueError, whose message completes "The document …"."""
     try:
         first_line, _, other_lines = text.encode().partition(b"\n")
         envelope = msgspec.json.decode(first_line, type=_Envelope)
@@ -194,6 +194,6 @@ def _encode_run_lines(run: SharedRun) -> bytes:
 
 
 def _decode_run_lines(data: bytes) -> SharedRun:
-    """Raises ValueError or msgspec.DecodeError."""
+    """Return the run that these JSON lines store. Raises ValueError or msgspec.DecodeError."""
     step_fields, fields, *changes = msgspec.json.Decoder(dict[str, Any]).decode_lines(data)
     return msgspec.convert({**fields, **step_fields, "changes": changes}, SharedRun)
