@@ -15,7 +15,7 @@ from typing import Any
 
 from tests.bench.actions.site import BenchSite, Variables
 from tests.live.hosts import lab as labs
-from tests.live.hosts.layout import APPS, BALANCERS, BASTION, HAPROXY_SOCKET, MEMBERS, Host
+from tests.live.hosts.layout import APPS, BALANCERS, BASTION, HAPROXY_CONFIG, HAPROXY_SOCKET, MEMBERS, Host
 from tests.live.hosts.site.clients import send_request
 from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.files import UNITS
@@ -93,6 +93,8 @@ class BootedSite(BenchSite):
             "service_port": 27017 if host.role == "member" else 443,
             "restart_commands": [["systemctl", "restart", UNITS[host.role][0]]],
             "socket": HAPROXY_SOCKET,
+            "config": HAPROXY_CONFIG,
+            "haproxy": "haproxy",
             "login": {
                 "login_host": address,
                 "login_user": "bob",

@@ -17,10 +17,11 @@ from console.lab import control
 from console.lab.layout import list_initial_nodes
 from console.lab.nodes import find_node
 from console.lab.record import load_record
-from tests.bench.actions.site import BenchSite, Variables
+from tests.bench.actions.site import MEMBERS, BenchSite, Variables
 
 LAB_NAME = "bench"
 REQUEST_TIMEOUT_S = 15.0
+DEFAULT_SHUTDOWN_WAIT = {"setParameter": 1, "shutdownTimeoutMillisForSignaledShutdown": 15_000}
 
 
 class LabSite(BenchSite):
@@ -62,6 +63,12 @@ class LabSite(BenchSite):
         ) as client:
             return client.admin.command(command)
 
+    def settle(self) -> None:
+        """The members also get mongod's default wait at shutdown, which the lab shortens at each start."""
+        super().settle()
+        for name in MEMBERS:
+            self.run_on_member(name, DEFAULT_SHUTDOWN_WAIT)
+
     def wait_until_served(self) -> None:
         lab.wait_until_healthy(LAB_NAME, self._state_dir)
 
@@ -95,7 +102,14 @@ class LabSite(BenchSite):
             "restart_commands": [service["stop"], service["start"]],
             "socket": str(self._layout.get_socket_path(name)),
             "login": {"login_host": address, "login_port": port, "login_user": "operator", "login_password": password},
-        }
+        } | self._describe_configuration(name)
+
+    def _describe_configuration(self, name: str) -> Variables:
+        """The file of a load balancer, and the program that tests it; nothing for other nodes."""
+        for balancer in tomllib.loads(self._file.read_text())["balancers"]:
+            if balancer["name"] == name:
+                return {"config": balancer["config"], "haproxy": balancer["checker"][0]}
+        return {}
 
     def _read_service(self, name: str) -> dict[str, Any]:
         return next(node["service"] for node in tomllib.loads(self._file.read_text())["nodes"] if node["name"] == name)

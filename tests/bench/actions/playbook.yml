@@ -17,6 +17,17 @@
       delegate_to: "{{ item }}"
       loop: "{{ groups.balancers }}"
 
+    # Like the console, the playbook edits the configuration only for a change that must outlast a reload.
+    - name: Disable the server in the configuration of each load balancer
+      tags: [never, out]
+      ansible.builtin.replace: &edit
+        path: "{{ hostvars[item].config }}"
+        regexp: '^(\s*server {{ inventory_hostname }} .*?)( disabled)?$'
+        replace: '\1 disabled'
+        validate: "{{ hostvars[item].haproxy }} -c -f %s"
+      delegate_to: "{{ item }}"
+      loop: "{{ groups.balancers }}"
+
     - &restart
       name: Restart the service
       ansible.builtin.command:
@@ -39,6 +50,14 @@
         wait: true
         wait_interval: 1
         wait_retries: 60
+      delegate_to: "{{ item }}"
+      loop: "{{ groups.balancers }}"
+
+    - name: Enable the server in the configuration of each load balancer
+      tags: [never, back]
+      ansible.builtin.replace:
+        <<: *edit
+        replace: '\1'
       delegate_to: "{{ item }}"
       loop: "{{ groups.balancers }}"
 
