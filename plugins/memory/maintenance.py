@@ -138,6 +138,22 @@ class MemoryMaintenance(MemoryPort):
     async def list_open_reads(self, member: str) -> list[api.OpenRead]:
         return list(self.world.open_reads[member])
 
+    async def read_shutdown_wait_s(self, member: str) -> float:
+        return self.world.shutdown_wait_s.get(member, 0.0)
+
+    async def count_secondary_reads(self, member: str) -> int:
+        return self.world.secondary_read_counts.get(member, 0)
+
+    async def require_shutdown_wait_permission(self, member: str) -> None:
+        """It is always allowed."""
+
+    async def set_shutdown_wait(self, member: str, process_id: str, wait_s: float) -> None:
+        self.world.command_log.append(self.set_shutdown_wait_command(member, wait_s))
+        self.world.shutdown_wait_s[member] = wait_s
+
+    def set_shutdown_wait_command(self, member: str, wait_s: float) -> str:
+        return f"{member}: wait {wait_s:g} s at shutdown"
+
     async def list_written_collections(self, period_s: float) -> list[str]:
         return sorted(self.world.written_collections)
 

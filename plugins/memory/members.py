@@ -86,6 +86,9 @@ class ReplicaSetState:
     """Those of the Primary; a handover ends them."""
     open_reads: defaultdict[str, list[OpenRead]] = field(default_factory=lambda: defaultdict(list))
     connected_clients: defaultdict[str, list[ConnectedClient]] = field(default_factory=lambda: defaultdict(list))
+    shutdown_wait_s: dict[str, float] = field(default_factory=dict)
+    """How long the running process of a member would wait at its stop; members not listed do not wait."""
+    secondary_read_counts: dict[str, int] = field(default_factory=dict)
     operations: defaultdict[str, list[RunningOperation]] = field(default_factory=lambda: defaultdict(list))
     majority_commit_wait_s: float = 0.0
     """How long the oldest write has waited for a majority."""

@@ -38,6 +38,7 @@ class MemoryService(MemoryPort):
                 return
             self.world.damaged_members.remove(self.name)
         if verb == "stop" and self.name not in self.world.stopped_nodes:
+            await asyncio.sleep(self.world.shutdown_wait_s.pop(self.name, 0.0))
             self.world.stopped_nodes.add(self.name)
             self.world.kill(self._node)
         elif verb == "start" and self.name in self.world.stopped_nodes:

@@ -1,4 +1,4 @@
-"""What a runbook does to the servers that it holds, outside its changes. It takes the lock like any change.
+"""What is done outside a change, such as to the servers that a runbook holds. It takes the lock like any change.
 
 An expired lease is left alone, because a person must see its unfinished change first.
 """
@@ -14,8 +14,9 @@ from console.change.engine.holds import refresh_maintenance_holds
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Confirmation, Run, RunRefused
 from console.change.engine.sender import OperationSender
+from console.change.engine.shutdown_wait import ShutdownWait
 from console.change.engine.state_keeper import describe_restore
-from console.change.journal import JournalError
+from console.change.journal import JournalError, RunState, events
 from console.change.journal.record import format_user_at_host
 from console.change.operations.pools.lost_states import find_lost_states, make_restore_operation
 from console.change.values.plan import Plan
@@ -105,6 +106,23 @@ async def record_manual_downtime(cluster: LiveCluster, reason: str, *, lasts: bo
             return ""
         consequence = "Tell your colleagues not to start a server" if lasts else "`start` ends it for each server"
         return f"{message}. {consequence}"
+
+
+async def restore_shutdown_wait(cluster: LiveCluster, closed: RunState, reason: str) -> None:
+    """Give a member its wait at shutdown again, if a closed run has shortened it. Raises JournalError."""
+    change = closed.shortened_shutdown
+    if change is None:
+        return
+
+    async def restore(run: Run, lock: ClusterLock) -> str:
+        return await ShutdownWait(run, cluster, OperationSender(run, cluster, lock)).restore(change) or ""
+
+    description = f"restoring the wait of {change.member} at shutdown"
+    plan = Plan(action=closed.action, target=closed.target, title=description, cluster=closed.cluster)
+    async with cluster.lock_queue:
+        outcome, message = await _work_with_lock(cluster, plan, reason, description, restore)
+    if outcome is not Outcome.DONE:
+        await cluster.journal.write(events.StepWarning(message=message), run=closed.run_id)
 
 
 def _make_downtime_hold(server: str, reason: str) -> Hold:

@@ -63,6 +63,8 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
         started = True
         with cluster.poller.poll_fast(run.plan.target, _list_reads_for_proofs(run.plan)):
             async with measure_clients(run, cluster.poller), runner.keep_states():
+                if mode is RunMode.RESUME:  # clients may have come since its wait was shortened
+                    await runner.shutdown_wait.restore_own()
                 if mode is RunMode.ROLL_BACK:
                     outcome, message = await runner.roll_back(step)
                 else:
@@ -87,6 +89,8 @@ async def _record_consequences(
 ) -> str:
     """Store what stays after the steps, such as holds; return the message of the result, with what that adds."""
     outcome, message = result
+    if leftover := await runner.shutdown_wait.restore_own():
+        message = join_sentences(message, leftover)
     if outcome is Outcome.FAILED or (outcome is Outcome.DONE and mode is RunMode.ROLL_BACK):
         message += await end_priority_holds(run, cluster, lock)
     if runner.ender.has_server_failed:

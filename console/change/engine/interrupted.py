@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from console.base.system.waiting import wait_until
 from console.base.values.outcome import Outcome
+from console.change.engine.between_changes import restore_shutdown_wait
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.confirmation import check_confirmation
 from console.change.engine.holds import refresh_maintenance_holds
@@ -137,12 +138,13 @@ async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
     state = find_interrupted_run(cluster.journal, run)
     if cluster.sharing:
         await cluster.sharing.claim_run(run)
-    end = events.PlanAbandoned(message="closed; the cluster was not changed")
+    end = events.PlanAbandoned(message="closed" if state.shortened_shutdown else "closed; the cluster was not changed")
     await cluster.journal.write(
         end, run=run, action=state.action, target=state.target, plan_hash=state.plan_hash, reason=reason
     )
     if cluster.lease_store:
         await release_stale_lease(cluster.lease_store, run, format_user_at_host())
+    await restore_shutdown_wait(cluster, state, reason)
     if cluster.sharing:
         await cluster.sharing.sync()
 

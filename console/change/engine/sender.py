@@ -77,6 +77,18 @@ class OperationSender:
         await self._run.emit(EventKind.STEP_STARTED, None, f"warning: {message}")
         return answer
 
+    async def send_beside_step(self, step: int | None, op: Operation, intent: events.JournalEvent) -> SendResult:
+        """Send an operation that no step of the plan has; before a step, its intent is shared too.
+
+        Raises LockLost or JournalError; nothing is sent then.
+        """
+        await self._lock.check_held(step)
+        await self._cluster.record(self._run, intent, step=step)
+        if step:
+            await self._lock.share_and_check_held(step, changes_set=False)
+        self.has_sent_operation = True
+        return await self._apply(op, OPERATION_TIMEOUT_S)
+
     async def _confirm_intent(self, step: int, *, changes_set: bool) -> None:
         """Without the lock, withdraw the intent, so that the step does not count as started. Raises LockLost."""
         try:

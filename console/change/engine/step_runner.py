@@ -25,6 +25,7 @@ from console.change.engine.run import Run
 from console.change.engine.run_ender import CHECK_CLUSTER_HINT, RunEnder, RunResult
 from console.change.engine.run_guards import RunGuards
 from console.change.engine.saved_states import describe_unsaved_state
+from console.change.engine.shutdown_wait import ShutdownWait
 from console.change.engine.state_keeper import StateKeeper
 from console.change.engine.step_prover import ServiceDegraded, StepProver
 from console.change.operations.members.handover import adopt_present_primary
@@ -50,6 +51,7 @@ class StepRunner:
         self._rollback = Rollback(run, cluster, self._sender, self._guards, self._prover)
         self.ender = RunEnder(run, cluster, self._guards, self._rollback)
         self.member_drain = MemberDrain(run, cluster.poller)
+        self.shutdown_wait = ShutdownWait(run, cluster, self._sender)
 
     @property
     def has_sent_operation(self) -> bool:
@@ -111,12 +113,24 @@ class StepRunner:
         problem = await self._guards.gate.wait_before_step(number, first)
         if not problem and step.op.stopped_service and self._sender.has_restored_state:
             problem = await self._prover.finish_requests(number)
+        problem = problem or await self._shorten_shutdown(number, step)
         fault = "" if problem else await self._guards.addresses.find_rejoin_problem(step.op)
         if self._run.stopped_by:
             return Signal(SignalKind.STOP_REQUESTED)
         if problem:
             return Signal(SignalKind.STEP_BLOCKED, problem)
         return Signal(SignalKind.REJOIN_BLOCKED, fault) if fault else None
+
+    async def _shorten_shutdown(self, number: int, step: Step) -> str:
+        """Why the stop of a member must not start any more: the attempt takes time, so its precondition is repeated."""
+        member = self.shutdown_wait.find_waiting_member(step.op.stopped_service)
+        if member is None or self._run.stopped_by:
+            return ""
+        try:
+            await self.shutdown_wait.shorten(number, member)
+        except LockLost as lost:
+            self._run.stop(str(lost))
+        return await self._guards.gate.wait_before_step(number, first=number)
 
     async def _drain_member(self, number: int, wait: Step) -> Signal | None:
         """Why the step must not start after this wait; None if it may."""

@@ -201,6 +201,24 @@ class OperationRepeated(JournalEvent, tag="operation.repeated"):
     command: str = ""
 
 
+class ShutdownWaitIntent(JournalEvent, tag="step.shutdown_wait"):
+    """Written before the time is set for which a member waits for its clients at a stop."""
+
+    command: str = ""
+
+
+class ShutdownWaitShortened(ShutdownWaitIntent, tag="step.shutdown_shortened"):
+    """That intent before a stop, with what restores the time."""
+
+    member: str = ""
+    process_id: str = ""
+    former_s: float = 0.0
+
+
+class ShutdownWaitRestored(JournalEvent, tag="step.shutdown_restored"):
+    """The shortened time is no longer in effect."""
+
+
 class AfterEdit(JournalEvent, tag="edit.command"):
     """The site's command after an edit is about to run, or has failed."""
 

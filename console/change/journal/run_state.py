@@ -125,6 +125,17 @@ class RunState(Immutable, kw_only=True):
         return any(isinstance(r.event, events.StepVerified) and r.event.has_service_exited for r in self.records)
 
     @property
+    def shortened_shutdown(self) -> events.ShutdownWaitShortened | None:
+        """Its change of a member's wait at shutdown, unless it has restored that wait, or has proved the stop."""
+        for record in reversed(self.records):
+            is_proof = isinstance(record.event, events.StepVerified) and record.outcome == "success"
+            if is_proof or isinstance(record.event, events.ShutdownWaitRestored):
+                return None
+            if isinstance(record.event, events.ShutdownWaitShortened):
+                return record.event
+        return None
+
+    @property
     def stopped_after_step(self) -> int | None:
         """The number of steps done, if the run has ended between two steps on request; otherwise None."""
         stops = [record.event for record in self.records if isinstance(record.event, events.RunStopRequested)]
@@ -269,7 +280,8 @@ def list_unfinished_runs(records: Iterable[Record]) -> list[RunState]:
 
 def _is_unfinished(run: RunState, later_runs: Iterable[RunState]) -> bool:
     if run.outcome is Outcome.PARTIAL:
-        return run.has_sent_changes and not any(_supersedes(later, run) for later in later_runs)
+        has_left_change = run.has_sent_changes or run.shortened_shutdown is not None
+        return has_left_change and not any(_supersedes(later, run) for later in later_runs)
     return run.outcome in (Outcome.RUNNING, Outcome.INTERRUPTED, Outcome.UNKNOWN)
 
 

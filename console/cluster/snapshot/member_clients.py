@@ -47,3 +47,7 @@ class MemberClients(Immutable, kw_only=True):
     """The clients that are connected to no other member."""
     comparison_problem: str = ""
     """Why it is unknown whether there are direct clients."""
+    has_open_reads: Uncompared[bool] = False
+    """It has a running read or a cursor in use, however short."""
+    shutdown_wait_s: float | None = None
+    """How long it waits for its clients when it is stopped; None: unknown."""

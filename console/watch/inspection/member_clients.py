@@ -9,6 +9,7 @@
 
 import asyncio
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from typing import Protocol, runtime_checkable
 
 from console.base.system.tasks import run_together
@@ -24,6 +25,8 @@ from console.cluster.snapshot.member_clients import (
     MemberClients,
     OpenRead,
 )
+from console.ports.bundled_replica_set import SetsShutdownWait
+from console.ports.capabilities import supports
 from console.ports.protocols import Refused
 
 COMPARISON_PAUSES_S = (0.0, 0.25)
@@ -57,7 +60,10 @@ async def read_member_clients(plugin: ListsClients, snapshot: Snapshot, member: 
     """Raises Refused."""
     try:
         async with asyncio.timeout(LIST_TIMEOUT_S):
-            reads, clients = await run_together(plugin.list_open_reads(member.name), plugin.list_clients(member.name))
+            (reads, clients), shutdown_wait_s = await run_together(
+                run_together(plugin.list_open_reads(member.name), plugin.list_clients(member.name)),
+                _read_shutdown_wait_s(plugin, member),
+            )
     except TimeoutError:
         raise Refused(describe_timeout(LIST_TIMEOUT_S)) from None
     long_reads = sorted((read for read in reads if read.duration_s >= MIN_LONG_READ_S), key=lambda r: -r.duration_s)
@@ -76,8 +82,17 @@ async def read_member_clients(plugin: ListsClients, snapshot: Snapshot, member: 
         forgotten_cursors=tuple(read for read in long_reads if read.idle_s >= MAX_CURSOR_PAUSE_S),
         direct_clients=tuple(direct),
         comparison_problem=problem,
+        has_open_reads=any(read.idle_s < MAX_CURSOR_PAUSE_S for read in reads),
+        shutdown_wait_s=shutdown_wait_s,
     )
     return sanitize(found)
+
+
+async def _read_shutdown_wait_s(plugin: object, member: Member) -> float | None:
+    if supports(plugin, SetsShutdownWait):
+        with suppress(Refused):
+            return await plugin.read_shutdown_wait_s(member.name)
+    return None
 
 
 async def _find_direct_clients(

@@ -15,6 +15,7 @@ from .data_directory import OLD_DATA_DIR_NAME, inspect_data_directory, inspect_u
 from .old_data import OldDataFinder
 from .process import MongodProcess, read_process
 from .running import RunningOperationsMixin
+from .shutdown import ShutdownWaitMixin
 lazy from .certificates import fetch_certificate, inspect_certificates
 lazy from .config_text import StoredSetting
 lazy from .configuration_check import verify_configuration
@@ -39,7 +40,7 @@ MIN_VERSION_WITH_FCV_CONFIRM = 7
 ROTATE_CERTIFICATES_COMMAND = {"rotateCertificates": 1}
 
 
-class MaintenanceMixin(RunningOperationsMixin):
+class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
     """Inspects and changes single members. YAML and certificates are imported late, for a fast start."""
 
     _access: MemberAccess

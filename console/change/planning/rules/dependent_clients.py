@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from console.base.values.abridged import Abridged
 from console.change.operations.members.long_reads import (
     describe_client,
     join_first,
@@ -19,6 +20,7 @@ from console.change.operations.members.long_reads import (
     waits_for_reads,
 )
 from console.change.operations.members.long_writes import describe_long_writes, describe_wait, make_client_warning
+from console.change.operations.members.shutdown_wait import SHORT_WAIT_S, is_worth_shortening
 from console.change.planning.draft import Draft, Remark
 from console.change.values.plan import Check, Plan
 from console.cluster.snapshot.member_clients import ConnectedClient, MemberClients, OpenRead
@@ -46,6 +48,11 @@ def warn_of_dependent_clients(draft: Draft) -> Iterator[Remark]:
             yield make_client_warning(f"idle cursors on {member.name}", f"{cursors} would be closed")
         if found.direct_clients:
             yield _warn_of_direct_clients(plan, member.name, found.direct_clients)
+        if is_worth_shortening(found.shutdown_wait_s) and any(step.op.stopped_service for step in plan.steps):
+            yield Abridged(
+                f"At its stop, {member.name} waits {found.shutdown_wait_s:g} s for its clients. "
+                f"If none works on it, and your role allows it, the run shortens that to {SHORT_WAIT_S} s."
+            )
         problem = inspection.problem or found.comparison_problem
         if problem and not any(problem in text for text in reported):  # one cause, once
             reported.append(problem)
