@@ -83,7 +83,7 @@ class ReplicaSetState:
     """Members that are locked for a backup."""
     backup_lock_id: str = "first backup"
     open_writes: list[OpenWrite] = field(default_factory=list)
-    """Those of the Primary; a handover ends them."""
+    """The open writes of the Primary; a handover ends them."""
     open_reads: defaultdict[str, list[OpenRead]] = field(default_factory=lambda: defaultdict(list))
     connected_clients: defaultdict[str, list[ConnectedClient]] = field(default_factory=lambda: defaultdict(list))
     shutdown_wait_s: dict[str, float] = field(default_factory=dict)
@@ -150,7 +150,10 @@ class ReplicaSetState:
         return tuple(to_member_name(member.address) for member in self.config)
 
     def get_sync_progress(self, name: str) -> SyncProgress | None:
-        """A sync advances evenly; one that never ends stands still at the half."""
+        """Return the progress of a member's sync, if it has one.
+
+        It advances evenly; an endless one stays at the half.
+        """
         if name not in self.syncing_members:
             return None
         if name not in self._sync_began_s or not 0 < self.sync_duration_s < float("inf"):
@@ -233,7 +236,7 @@ class ReplicaSetState:
         self._notify()
 
     def freeze_member(self, name: str, seconds: int) -> None:
-        """The member cannot be elected for this time; 0 ends its freeze."""
+        """Keep a member from being elected for this time; 0 ends its freeze."""
         self.freeze_seconds_by_member.pop(name, None)
         if seconds:
             self.freeze_seconds_by_member[name] = seconds

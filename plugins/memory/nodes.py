@@ -59,7 +59,7 @@ class MemoryService(MemoryPort):
         return MemoryBoot(self.world, self.name)
 
     async def require_reload_permission(self) -> None:
-        """It is always allowed."""
+        """Do nothing, because a reload is always allowed."""
 
     async def reload(self) -> None:
         self.world.command_log.append(f"{self.name}: {self.reload_command()}")
@@ -219,7 +219,7 @@ class MemoryHostFacts(MemoryPort):
         )
 
     def _measure_spare_disk(self, node: str) -> api.DataDiskUsage | None:
-        """Members report their disks themselves."""
+        """Return the data disk of a spare, or None for any other node: members report their disks themselves."""
         if node not in self.world.spares:
             return None
         disk = self.world.files[node].disk
@@ -233,7 +233,7 @@ class MemoryHostFacts(MemoryPort):
         return self.to_raw_documents(await self.look(node, MemoryShell()))
 
     async def read_logs(self, request: api.LogRequest) -> list[api.LogExcerpt]:
-        """Each node has one log. Its last lines also have those of its service."""
+        """Return the one log that each node has. Its last lines also include those of its service."""
         excerpt = self._read_own_log(request)
         if not request.line_count or excerpt.problem:
             return [excerpt]

@@ -84,7 +84,10 @@ class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
         raise api.Refused(f"{api.clean(unit.argv[0])} does not print its version")
 
     async def verify_configuration(self, node: str) -> api.Verification | None:
-        """None for a stopped member without a unit: nothing else has the arguments of its next start."""
+        """Test whether a member would start again and rejoin.
+
+        Return None for a stopped member without a unit: nothing else has the arguments of its next start.
+        """
         units = next((line.service_units for line in self._access.context.lines if line.name == node), ())
         if not units and not self._access.may_be_running(node):
             return None
@@ -105,7 +108,10 @@ class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
         return await verify_configuration(host, process, unit, membership)
 
     async def _compare_host(self, member: str, address: str) -> api.Preparation | None:
-        """None without a unit: nothing else has the arguments of a mongod that cannot be reached."""
+        """Compare the host of a new member with those of the members.
+
+        Return None without a unit: nothing else has the arguments of a mongod that cannot be reached.
+        """
         if member not in self._access.context.hosts or not (host := self._access.get_host(member)).units:
             return None
         unit, membership = await api.run_together(
@@ -179,7 +185,7 @@ class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
         return await list_test_permissions(self._access.context)
 
     async def _read_process_before_stop(self, member: str) -> MongodProcess:
-        """A member that hangs must not delay its restart."""
+        """Read a member's process with a short time limit, because a member that hangs must not delay its restart."""
         try:
             async with asyncio.timeout(PROCESS_READ_TIMEOUT_S):
                 return await self._access.read_process(member)
