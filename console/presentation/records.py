@@ -19,7 +19,7 @@ OUTCOME_LABELS: dict[str, str] = {
     Outcome.FAILED: "failed, rolled back",
     Outcome.UNKNOWN: "result unknown",
 }
-"""The outcomes whose stored word is not the one for people."""
+"""The words for people, for the outcomes whose stored word differs."""
 RECORD_LABELS: dict[type[events.JournalEvent], str] = {
     events.PlanConfirmed: "started",
     events.PlanUndoing: "rolling back",
@@ -45,12 +45,15 @@ RECORD_LABELS: dict[type[events.JournalEvent], str] = {
     events.StageEnded: "stage ended",
     events.ChangeStarted: "change started",
 }
-"""For other records, the words of their kind are used."""
+"""The label of each type of record. A type that is not listed is labelled with the words of its kind."""
 MAX_LISTED_PROBLEMS = 5
 
 
 def describe_outcome(outcome: str, message: str = "") -> str:
-    """`done`, `refused: app2 is the last server`; the message is left out if it says nothing more."""
+    """Describe an outcome, as in `done` or `refused: app2 is the last server`.
+
+    The label is left out if the message begins with it.
+    """
     label = OUTCOME_LABELS.get(outcome, outcome)
     if outcome == Outcome.RECORDED or message.lower().startswith(label):
         return message or label
@@ -71,7 +74,7 @@ def is_failure(record: Record) -> bool:
 
 
 def present_verification(result: VerificationResult) -> list[Row]:
-    """That the whole journal is unchanged, or its first problems."""
+    """Return a row that says that the whole journal is unchanged, or rows for its first problems."""
     if result.ok:
         text = (
             f"{pluralize(result.record_count, 'record')}, all unchanged; newest hash {result.head_hash[:16] or 'none'}"
@@ -82,7 +85,7 @@ def present_verification(result: VerificationResult) -> list[Row]:
 
 
 def summarize_change(change: RunState) -> str:
-    """When, who, what, the outcome and why, in one line."""
+    """Describe a change in one line: when, who, what, the outcome and why."""
     problem = f": {change.message}" if change.outcome in (Outcome.REFUSED, Outcome.CORRUPT) else ""
     outcome = f"{change.outcome or 'running'}{problem}"
     return "  ".join(
@@ -123,7 +126,7 @@ def unfinished_run_to_json(run: RunState) -> dict[str, object]:
 
 
 def summarize_record(record: Record) -> str:
-    """Its reason and its most important details in one line."""
+    """Return the reason and the most important details of a record in one line."""
     if record.corruption_reason:
         return f"CORRUPT: {record.corruption_reason}"
     return "  ".join(filter(None, (*_list_runbook_facts(record.event), record.reason, *record.texts)))
@@ -153,7 +156,7 @@ def _list_runbook_facts(event: events.JournalEvent) -> Iterator[str]:
 
 
 def present_record(record: Record) -> list[Section]:
-    """Who wrote it and when, its details, and the plan that it stores."""
+    """Return who wrote a record and when, its details, and the plan that it stores."""
     facts = {
         "CORRUPT": record.corruption_reason,
         "kind": record.kind,
