@@ -25,7 +25,7 @@ from console.cluster.snapshot import Admin, Hold
 from console.ports.protocols import Refused, Unclear
 
 Work = Callable[[Run, ClusterLock], Awaitable[str]]
-"""Returns why it has failed; empty if it has not."""
+"""Work that is done under the lock. It returns why it has failed; empty if it has not."""
 
 
 async def restore_held_servers(cluster: LiveCluster, reason: str) -> tuple[Outcome, str] | None:
@@ -141,7 +141,10 @@ def _make_downtime_hold(server: str, reason: str) -> Hold:
 async def _work_with_lock(
     cluster: LiveCluster, plan: Plan, reason: str, description: str, work: Work
 ) -> tuple[Outcome, str]:
-    """`plan` is the completed change to which the work belongs."""
+    """Do the work in a run of its own, under the lock, and return its result.
+
+    `plan` is the completed change to which the work belongs.
+    """
 
     async def execute(run: Run) -> tuple[Outcome, str]:
         lock = ClusterLock(run, cluster)

@@ -84,7 +84,7 @@ def _list_returned_nodes(state: RunState, journal: Journal) -> set[str]:
 
 
 def _list_nodes_returned_by_others(state: RunState, cluster: LiveCluster) -> set[str]:
-    """Those that a run of another journal has returned to service since this one began."""
+    """Return the nodes that a run of another journal has returned to service since this one began."""
     runs = cluster.sharing.board.list_runs_of_others() if cluster.sharing else []
     later = (change for run in runs for change in run.all_changes if change.at > state.records[0].at)
     return {change.target for change in later if change.has_returned_target}
@@ -178,7 +178,7 @@ async def prepare_recovery(run: Run, cluster: LiveCluster, lock: ClusterLock, *,
 
 
 def _check_skipped(run: Run, state: RunState, cluster: LiveCluster) -> None:
-    """Raises RunRefused unless exactly the load balancers that the run skips are down now."""
+    """Raise RunRefused unless exactly the load balancers that the run skips are down now."""
     snapshot = cluster.poller.snapshot()
     stored = load_stored_plan(state, cluster)
     current = adapt_stored_plan(stored, snapshot, cluster.plugins)

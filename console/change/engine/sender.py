@@ -90,7 +90,10 @@ class OperationSender:
         return await self._apply(op, OPERATION_TIMEOUT_S)
 
     async def _confirm_intent(self, step: int, *, changes_set: bool) -> None:
-        """Without the lock, withdraw the intent, so that the step does not count as started. Raises LockLost."""
+        """Share the intent, and check the lock. Raises LockLost.
+
+        Without the lock, the intent is withdrawn, so that the step does not count as started.
+        """
         try:
             await self._lock.share_and_check_held(step, changes_set=changes_set)
         except LockLost as lost:
@@ -105,7 +108,10 @@ class OperationSender:
         return answer
 
     async def _run_after_edit(self, hosts: Mapping[str, CommandSender]) -> None:
-        """The edit has happened, so a failure of the site's command is only a warning. Raises JournalError."""
+        """Run the site's `after_edit` on these hosts. Raises JournalError.
+
+        The edit has happened, so a failure of that command is only a warning.
+        """
         if not self._cluster.plugins.after_edit:
             return
         argv = (*self._cluster.plugins.after_edit, self._run.confirmation.reason)

@@ -58,11 +58,11 @@ class StepRunner:
         return self._sender.has_sent_operation
 
     def keep_states(self) -> AbstractAsyncContextManager[None]:
-        """During this block, the states of servers are restored after a reload by another program."""
+        """Restore the states of servers after a reload by another program, during this block."""
         return self._sender.keep_states()
 
     async def observe_traffic(self) -> None:
-        """Call this before the run is checked on fresh data, because it can take some seconds."""
+        """Measure the traffic. Call this before the run is checked on fresh data, because it can take some seconds."""
         await self._guards.clients.observe_traffic(self._run.plan)
 
     async def run(self, first: int) -> RunResult:
@@ -229,7 +229,10 @@ class StepRunner:
         return bool(others) and all(server.is_serving for server in others)
 
     def _has_interrupted_detour(self, detour: Detour) -> bool:
-        """The console has died after the move. An operator who has moved the address instead has left a hold."""
+        """Whether the detour was taken, but not completed.
+
+        The console has then died after the move. An operator who has moved the address instead has left a hold.
+        """
         snapshot = self._cluster.poller.snapshot()
         is_moved = detour.step.proof.evaluate(snapshot, inf).is_satisfied
         return is_moved and not snapshot.find_hold(self._run.plan.target)

@@ -31,7 +31,10 @@ def warn_of_long_writes(draft: Draft) -> Iterator[Remark]:
 
 
 def warn_of_dependent_clients(draft: Draft) -> Iterator[Remark]:
-    """What the plan does to such clients. Screens and runs wait for the first read, so nothing comes before."""
+    """Yield what the plan does to direct clients and long reads; nothing before their first read.
+
+    Screens and runs wait for that read.
+    """
     snapshot = draft.snapshot
     plan = draft.plan
     reported = [check.actual for check in plan.checks]
@@ -80,5 +83,5 @@ def _warn_of_direct_clients(plan: Plan, member: str, clients: Sequence[Connected
 
 
 def _warn_of_unchecked_clients(name: str, problem: str) -> Check:
-    """Nothing was compared, so nothing is named as expected."""
+    """Return the warning that clients were not checked. Nothing was compared, so nothing is named as expected."""
     return Check(name=name, ok=False, actual=f"not checked: {problem}", expected="", is_warning_only=True)
