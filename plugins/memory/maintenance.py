@@ -145,7 +145,7 @@ class MemoryMaintenance(MemoryPort):
         return self.world.secondary_read_counts.get(member, 0)
 
     async def require_shutdown_wait_permission(self, member: str) -> None:
-        """It is always allowed."""
+        """Do nothing, because changing the wait is always allowed."""
 
     async def set_shutdown_wait(self, member: str, process_id: str, wait_s: float) -> None:
         self.world.command_log.append(self.set_shutdown_wait_command(member, wait_s))

@@ -9,11 +9,11 @@ from .access import MemberAccess, format_command
 
 WAIT_PARAMETER = "shutdownTimeoutMillisForSignaledShutdown"
 SECONDARY_READ_MODES = ("secondary", "secondaryPreferred", "nearest")
-"""Direct connections, such as those of a console, read with `primaryPreferred`."""
+"""The read preferences that count. Direct connections, such as those of a console, read with `primaryPreferred`."""
 
 
 class ShutdownWaitMixin:
-    """Reads and sets that time, and counts the reads that it protects."""
+    """Reads and sets how long a member waits at its stop, and counts the reads that this protects."""
 
     _access: MemberAccess
 
@@ -39,7 +39,10 @@ async def _read_wait_s(client: Client) -> float:
 
 
 async def _count_secondary_reads(client: Client) -> int:
-    """The reads of other members are `internal`. Raises Refused, or one of DRIVER_ERRORS."""
+    """Count the reads of clients that prefer a secondary or the nearest member.
+
+    Those of other members are `internal`, and do not count. Raises Refused, or one of DRIVER_ERRORS.
+    """
     status = await client.admin.command({"serverStatus": 1, **EXCLUDED_STATUS_SECTIONS, "metrics": EXCLUDED_METRICS})
     try:
         counters = status["readPreferenceCounters"]
