@@ -187,6 +187,7 @@ def _names_host(written: str, addresses: Iterable[str]) -> bool:
 
 def _is_other_address(written: str, wanted: str) -> bool:
     """Whether the IP addresses or ports differ. Host names are not compared: only the load balancer resolves them."""
-    (written_host, written_port), (host, port) = split(written), split(wanted)
+    written_host, written_port = split(written)
+    host, port = split(wanted)
     is_other_host = is_ip(written_host) and is_ip(host) and normalize_host(written_host) != normalize_host(host)
     return is_other_host or written_port not in (None, port)
