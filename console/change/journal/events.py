@@ -365,6 +365,8 @@ class StageReached(StageEvent, tag="runbook.reached"):
     """The main process of each unit; only before a command with a rollback, and before that rollback."""
     failing_tests: tuple[str, ...] | None = None
     """The keys of the URL tests that fail already; only in the first stage of a target that gets a file."""
+    is_start_known: bool | None = None
+    """Whether the host shows when its application has started; only in the first stage of a target that needs that."""
 
 
 class StoredReversal(Immutable):
@@ -458,6 +460,10 @@ class PackagesListed(MachineEvent, tag="runbook.packages_listed"):
 
     packages: str | None = None
     """The installed packages, stored only once for each machine; see package_lists.py."""
+    is_patch: bool | None = None
+    """Whether the stage is meant to install packages."""
+    boot_id: str | None = None
+    """That of the machine; only if the console itself is about to run the command of a patch."""
 
 
 class PackagesCompared(MachineEvent, tag="runbook.packages_compared"):
@@ -479,6 +485,10 @@ class RebootJudged(MachineEvent, tag="runbook.reboot_judged"):
     has_failed: bool = False
     """Whether the machine is not known to run its newest kernel after the reboot."""
     is_due: bool = False
+    is_unchecked: bool = False
+    """Whether it is unknown if a reboot is due."""
+    is_missed: bool = False
+    """Whether the run was meant to reboot the machine after its patch, and nobody is known to have done that."""
 
 
 class RunbookPaused(StageEvent, tag="runbook.paused"): ...

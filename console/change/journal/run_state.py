@@ -16,7 +16,7 @@ from console.change.journal.body import is_truncated
 from console.change.journal.record import Record
 from console.cluster.findings.unfinished_runs import UnfinishedChange
 from console.cluster.snapshot.activity import Activity, Effect
-from console.watch.team.summaries import makes_up_for
+from console.watch.team.summaries import makes_up_for, name_change
 
 END_WORDS = {
     Outcome.RUNNING: "",
@@ -148,7 +148,7 @@ class RunState(Immutable, kw_only=True):
     @property
     def action_and_target(self) -> str:
         """The action with its target, such as `drain app2`."""
-        return f"{self.action} {self.target}".strip()
+        return name_change(self.action, self.target, self.title)
 
     @property
     def explanation(self) -> str:

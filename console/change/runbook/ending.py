@@ -15,6 +15,7 @@ from console.change.runbook.rollback import list_rollbacks
 from console.change.runbook.rollback_result import RollbackResult, describe_machines, judge_rollback
 from console.change.runbook.tiers import describe_missed_targets
 from console.change.runbook.trial import READ_INTERVAL_S, ServerTrials
+from console.change.runbook.work_conditions import list_unchecked_stages
 
 
 class RunbookResult(Immutable, kw_only=True):
@@ -77,4 +78,6 @@ class RunbookEnding:
         reasons = tuple(filter(None, (skipped, missed, *files, *self._trials.describe_doubts().values())))
         reasons += tuple(progress.machines.list_doubts())
         notes += tuple(progress.machines.list_notes())
+        if unchecked := [*progress.machines.list_unchecked(), *list_unchecked_stages(progress)]:
+            notes += (f"Not checked: {'; '.join(unchecked)}",)
         return RunbookResult(outcome=Outcome.INCOMPLETE if reasons else Outcome.DONE, reasons=reasons, notes=notes)

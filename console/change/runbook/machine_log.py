@@ -42,6 +42,8 @@ class MachineWork(msgspec.Struct, kw_only=True):
     """The first list of packages that could be read, or else the newest attempt."""
     comparison: events.PackagesCompared | None = None
     """The newest comparison of packages; None while a stage may be changing them."""
+    is_patched: bool = False
+    """Whether a stage that installs packages has begun there."""
     added_packages: set[str] = msgspec.field(default_factory=set)
     removed_packages: set[str] = msgspec.field(default_factory=set)
     updates: events.UpdatesRead | None = None
@@ -59,6 +61,12 @@ class MachineWork(msgspec.Struct, kw_only=True):
         """The packages that were installed at the last comparison; None if that is unknown."""
         first = unpack_packages(self.listing.packages) if self.listing and self.listing.packages else None
         return None if first is None else (first - self.removed_packages) | self.added_packages
+
+    @property
+    def is_patch_unproved(self) -> bool:
+        """Whether the packages were listed before a patch, and not compared after it."""
+        is_compared = self.comparison is not None and not self.comparison.message
+        return self.is_patched and self.known_packages is not None and not is_compared
 
     @property
     def is_left_out(self) -> bool:
@@ -146,8 +154,13 @@ class MachineLog:
                 yield f"Still pending on {name}: {format_limited_names(work.updates.pending)}"
             if work.updates and work.updates.message:
                 yield f"It is unknown whether {name} has all updates: {work.updates.message}"
+            if work.is_patch_unproved:
+                problem = work.comparison.message if work.comparison else "they were not read again"
+                yield f"It is unknown which packages of {name} have changed: {problem}"
             if work.reboot and work.reboot.has_failed:
                 yield f"The reboot of {name} is not known to have started its newest kernel"
+            if work.reboot and work.reboot.is_missed:
+                yield f"{name} {'may still need' if work.reboot.is_unchecked else 'still needs'} a reboot"
 
     def list_notes(self) -> Iterator[str]:
         """The machines that are not completely patched because the operator or the site has chosen that."""
@@ -155,10 +168,19 @@ class MachineLog:
         for name, work in self.work_by_machine.items():
             if work.omission and work.is_left_out:
                 names_by_reason.setdefault(work.omission.message, []).append(name)
-            if work.reboot and work.reboot.is_due:
+            if work.reboot and work.reboot.is_due and not work.reboot.is_missed:
                 yield f"{name} still needs a reboot"
         for reason, names in names_by_reason.items():
             yield f"Left out: {join_names(names)} ({reason})"
+
+    def list_unchecked(self) -> Iterator[str]:
+        """Yield what the hosts have never shown about a patch. Their rows have the reasons."""
+        works = self.work_by_machine.items()
+        if names := [name for name, work in works if work.is_patched and work.known_packages is None]:
+            yield f"the packages of {format_limited_names(names)}"
+        reboots = {name: work.reboot for name, work in works if work.reboot}
+        if names := [name for name, reboot in reboots.items() if reboot.is_unchecked and not reboot.is_missed]:
+            yield f"whether a reboot is due on {format_limited_names(names)}"
 
     def is_up_to_date(self, machine: str) -> bool:
         """Whether a download has found that it needs no visit."""
@@ -218,6 +240,7 @@ def _apply_to_machine(work: MachineWork, event: events.MachineEvent) -> None:
             work.omission = event
         case events.PackagesListed():
             work.omission = None
+            work.is_patched |= bool(event.is_patch)
             work.listing = event if work.known_packages is None else work.listing
             work.comparison = None
         case events.PackagesCompared():

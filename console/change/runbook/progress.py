@@ -66,13 +66,15 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     current_stage: str = ""
     """Key of the newest stage that was reached."""
     boot_ids: dict[str, str] = msgspec.field(default_factory=dict)
-    """Boot ID of each target's host when its first stage was reached; empty: unknown."""
+    """The boot ID of each target's host at its first stage, or at its newest patch command; empty if unknown."""
     versions: dict[str, str] = msgspec.field(default_factory=dict)
     """What each member of a target ran when that target was first reached."""
     process_ids: dict[str, dict[str, int]] = msgspec.field(default_factory=dict)
     """The main processes of a stage's machine when it was first reached, by the key of the stage."""
     tests_failing_before: set[str] = msgspec.field(default_factory=set)
     """The keys of the URL tests that have failed before their target was changed."""
+    targets_with_known_start: set[str] = msgspec.field(default_factory=set)
+    """The targets whose hosts have shown the start of the application before they were changed."""
     worked_at_by_target: dict[str, datetime] = msgspec.field(default_factory=dict)
     """When the last command, copy or manual task for each target has ended, apart from a restart by hand."""
     manual_copies: set[str] = msgspec.field(default_factory=set)
@@ -167,16 +169,9 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                 self.old_fingerprints = (event.fingerprints or {}) | self.old_fingerprints
                 self.certificate_paths |= event.certificate_paths or {}
             case events.StageReached():
-                self.current_stage = event.stage
-                if event.stage not in self.reached_stages:
-                    self.reached_stages.append(event.stage)
-                self.stage_outcomes.pop(event.stage, None)
-                self.process_ids.setdefault(event.stage, event.process_ids or {})
-                self.tests_failing_before.update(event.failing_tests or ())
-                self.versions = (event.versions or {}) | self.versions
-                if event.boot_id is not None:
-                    target = event.stage.partition("/")[2].removesuffix("/1")
-                    self.boot_ids |= dict.fromkeys((target, *self.nodes_by_machine.get(target, ())), event.boot_id)
+                self._apply_reached(event)
+            case events.PackagesListed() if event.boot_id:  # an earlier reboot has not loaded this patch
+                self._note_boot(event.stage, event.boot_id)
             case events.ChangeStarted():
                 self._apply_change(event, at)
             case events.StageRepeated():
@@ -190,6 +185,23 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
                 if event.has_warning:
                     self.warned_stages.add(event.stage)
 
+    def _apply_reached(self, event: events.StageReached) -> None:
+        self.current_stage = event.stage
+        if event.stage not in self.reached_stages:
+            self.reached_stages.append(event.stage)
+        self.stage_outcomes.pop(event.stage, None)
+        self.process_ids.setdefault(event.stage, event.process_ids or {})
+        self.tests_failing_before.update(event.failing_tests or ())
+        self.versions = (event.versions or {}) | self.versions
+        if event.is_start_known:
+            self.targets_with_known_start.add(_get_target(event.stage))
+        if event.boot_id is not None:
+            self._note_boot(event.stage, event.boot_id)
+
+    def _note_boot(self, key: str, boot_id: str) -> None:
+        target = _get_target(key)
+        self.boot_ids |= dict.fromkeys((target, *self.nodes_by_machine.get(target, ())), boot_id)
+
     def _note_work(self, event: events.StageEnded, at: datetime) -> None:
         if event.is_manual_copy:
             self.manual_copies.add(event.stage)
@@ -202,7 +214,7 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
             and not stage.read_only
             and stage.unless != RESTARTED_CONDITION
         ):
-            self.worked_at_by_target[event.stage.partition("/")[2].rpartition("/")[0]] = at
+            self.worked_at_by_target[_get_target(event.stage)] = at
 
     def _apply_change(self, event: events.ChangeStarted, at: datetime) -> None:
         self.action_run_ids.pop((event.stage, event.target), None)  # keeps the order in which they ran
@@ -233,6 +245,11 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
         state = events.label_value(self.outcome) or state
         started = format_time(self.started_at, "minutes")
         return f"{self.id}: {self.runbook.name} on {self.cluster} by {self.operator}, {started}: {state}"
+
+
+def _get_target(key: str) -> str:
+    """Return `app1` for `3/app1/2`."""
+    return key.partition("/")[2].rpartition("/")[0]
 
 
 def list_runbook_runs(records: Iterable[Record]) -> list[RunbookProgress]:

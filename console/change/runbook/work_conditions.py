@@ -1,5 +1,6 @@
 """The conditions that test the result of a runbook's work: a URL, a restart, and what a patch has changed."""
 
+from collections.abc import Iterator
 from urllib.parse import quote
 
 from msgspec.structs import replace
@@ -14,8 +15,11 @@ from console.change.runbook.conditions import (
     RESTARTED_CONDITION,
     SAME_SERIES_CONDITION,
     URL_CONDITION,
+    WORK_CONDITIONS,
     check_restart_is_impossible,
 )
+from console.change.runbook.deployment import list_target_tasks
+from console.change.runbook.format import Runbook
 from console.change.runbook.operator import StageTask, find_task
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.tables import TARGET_PARAMETER, fill_placeholders
@@ -74,8 +78,9 @@ def check_url(snapshot: Snapshot, task: StageTask) -> Check:
 def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> Check:
     """Check that the application has started after the last work on the target, so that it has no older files.
 
-    If its host does not show that, a restart by this run counts, because its plan proves a stop and a start. Before the
-    work, and in a dry run, it holds if such a restart is possible.
+    If its host does not show that, a restart by this run counts, because its plan proves a stop and a start. Without
+    either, it fails if the host has shown the start before the work, and is otherwise not checked. Before the work, and
+    in a dry run, it holds if such a restart is possible.
     """
     server = _get_server_name(snapshot, task)
     check = Check(name=f"application of {server}", ok=True, actual="", expected="started after its files changed")
@@ -94,7 +99,23 @@ def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgre
         return replace(check, actual=f"{start.name} has started after its files changed")
     if _has_restarted(progress, server) and progress.changed_at_by_target[server] >= worked_at:
         return replace(check, actual="restarted after its files changed")
+    if task.target in progress.targets_with_known_start:
+        return replace(check, ok=False, actual=f"unknown: {inspection.problem}", fix=f"retry when {server} answers")
     return replace(check, ok=False, actual=f"not checked: {inspection.problem}", is_warning_only=True)
+
+
+def list_start_questions_of_target(runbook: Runbook, snapshot: Snapshot, task: StageTask) -> list[Question]:
+    """Return what shows, before its first stage, whether the restart of a target can be proved later."""
+    conditions = (each.stage.check or each.stage.wait for each in list_target_tasks(runbook, task))
+    return list_work_questions(RESTARTED_CONDITION, snapshot, task) if RESTARTED_CONDITION in conditions else []
+
+
+def list_unchecked_stages(progress: RunbookProgress) -> Iterator[str]:
+    """Yield the titles of the stages that were to test the result of work, and could not."""
+    for key in filter(progress.warned_stages.__contains__, progress.stage_outcomes):
+        task = find_task(progress, key)
+        if task and (task.stage.check or task.stage.wait) in WORK_CONDITIONS:
+            yield f"'{task.label}'"
 
 
 def _has_restarted(progress: RunbookProgress, server: str) -> bool:

@@ -59,7 +59,7 @@ class ChangeSummary(Immutable, kw_only=True):
 
     @property
     def action_and_target(self) -> str:
-        return f"{self.action} {self.target}".strip()
+        return name_change(self.action, self.target, self.title)
 
     @property
     def activity(self) -> Activity:
@@ -72,6 +72,12 @@ class ChangeSummary(Immutable, kw_only=True):
         A `start` that ends no hold leaves its server disabled, so its effect alone does not show this.
         """
         return self.has_ended_hold or (self.outcome == Outcome.DONE and self.activity.effect is Effect.READY)
+
+
+def name_change(action: str, target: str, title: str) -> str:
+    """Return the action with its target. A reboot is stored as a command, and only its title tells them apart."""
+    is_reboot = action == "run-command" and title.startswith("Reboot ")
+    return f"{'reboot' if is_reboot else action} {target}".strip()
 
 
 def makes_up_for(later: Activity, stopped: Activity) -> bool:

@@ -78,8 +78,7 @@ class SimulatedHosts:
         return [f"{c.node}: {'reboot' if 'reboot' in c.argv[-1] else describe_command(c.argv)}" for c in self.started]
 
     async def inspect_host(self, node: str) -> CommandHost:
-
-        return replace(self.host, boot_id="first")
+        return replace(self.host, boot_id=world(CLUSTER).boot_ids.get(node, "first"))
 
     async def start(self, command: Command) -> None:
         if command.id in {known.id for known in self.started} - self.removed_ids:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.change.journal import list_past_changes
 from console.change.runbook.confirmation import needs_typed_name
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_site, load_runbook
@@ -16,6 +17,7 @@ from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.snapshot import Admin
 from console.ports.protocols.commands import Command
 from console.ports.protocols.reboot import Kernels
+from console.presentation.records import summarize_change
 from console.session import Session
 from plugins.memory import world
 from tests.change.runbook.commands import PROPOSED, SimulatedHosts, simulate_hosts
@@ -71,6 +73,8 @@ async def test_it_reboots_if_that_is_due_or_asked_for(
     hosts.work = install_kernel if has_kernel else lambda command: 0
     async with open_site(tmp_path) as session:
         run, _ = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3", reboot=mode))
+        lines = [summarize_change(change) for change in list_past_changes(session.journal.read_records())]
+    assert any("  reboot app3  done" in line for line in lines) == is_rebooted
     assert (run.progress.outcome, "app3: reboot" in hosts.log) == ("done", is_rebooted)
 
 
