@@ -184,7 +184,7 @@ class RunState(Immutable, kw_only=True):
 
     @property
     def stored_plan(self) -> object:
-        """Its newest stored plan, as each takeover plans the run again; None if the journal does not have all of it."""
+        """The run's newest stored plan, or None if the journal has only a part of it. Each takeover plans anew."""
         plans = [record.event.plan for record in self.records if isinstance(record.event, events.WithPlan)]
         return plans[-1] if plans and not is_truncated(plans[-1]) else None
 
