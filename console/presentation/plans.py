@@ -15,18 +15,25 @@ SEVERITY_BY_SAFETY_GRADE = {
     SafetyGrade.UNSAFE: StatusLevel.FAILED,
 }
 WARNING_STATUS = Status("warning", StatusLevel.WARNING)
-"""The status of a safe plan with a check that warns. Unlike CAUTION, this grade asks for no typed name."""
+"""The status of a routine plan, and of a safe one with a check that warns. It asks for no typed name."""
+CAUTION_STATUS = Status(SafetyGrade.DEGRADED.word, StatusLevel.WARNING)
+"""Also for a lesser impact if a name must be typed, so that people never read SAFE or WARNING beside that field."""
 
 
-def present_impact(impact: Impact, *, has_warnings: bool, is_for_people: bool = True) -> Row:
-    """Return the grade with its reason. A plan with a check that warns is never called safe."""
-    if has_warnings and impact.grade is SafetyGrade.SAFE:
+def present_impact(impact: Impact, *, has_warnings: bool, is_for_people: bool = True, needs_name: bool = False) -> Row:
+    """Return the grade with its reason. A plan with a check that warns is never called safe.
+
+    `needs_name`: its confirmation needs a typed name, perhaps for a reason outside the impact.
+    """
+    if is_for_people and needs_name and not impact.needs_name:
+        return Row("impact", impact.summary, CAUTION_STATUS)
+    if impact.is_routine or (has_warnings and impact.grade is SafetyGrade.SAFE):
         return Row("impact", impact.summary, WARNING_STATUS)
     label = impact.grade.word if is_for_people else impact.grade.value
     return Row("impact", impact.summary, Status(label, SEVERITY_BY_SAFETY_GRADE[impact.grade]))
 
 
-def present_result(plan: Plan, *, is_for_people: bool = False) -> Row:
+def present_result(plan: Plan, *, is_for_people: bool = False, needs_name: bool = False) -> Row:
     """Return the result of a plan: refused, no change needed, or its grade; by default as scripts read it."""
     if plan.blocking_checks:
         return Row("result", plan.blocking_checks[0].describe(), Status("refused", StatusLevel.FAILED))
@@ -36,18 +43,21 @@ def present_result(plan: Plan, *, is_for_people: bool = False) -> Row:
             reason += f", but its state on {join_names(plan.unreachable_balancers)} is unknown"
             return Row("result", reason, WARNING_STATUS)
         return Row("result", reason, Status("no change needed", StatusLevel.OK))
-    return present_impact(plan.impact, has_warnings=plan.is_safe_with_warnings, is_for_people=is_for_people)
+    needs_name = needs_name or plan.text_to_type is not None
+    return present_impact(
+        plan.impact, has_warnings=plan.is_safe_with_warnings, is_for_people=is_for_people, needs_name=needs_name
+    )
 
 
-def present_verdict(plan: Plan) -> Row:
+def present_verdict(plan: Plan, *, needs_name: bool = False) -> Row:
     """The result for people. They read the same grades on all screens: safe, warning, caution and unsafe."""
-    return present_result(plan, is_for_people=True)
+    return present_result(plan, is_for_people=True, needs_name=needs_name)
 
 
 def describe_risk(required: RequiredConfirmation) -> str:
     """Why a name must be typed, as far as the impact does not say so; else empty."""
     plan = required.plan
-    is_safe_but_typed = plan.text_to_type and plan.impact.grade is SafetyGrade.SAFE
+    is_safe_but_typed = plan.text_to_type and not plan.impact.needs_name
     return " ".join(filter(None, (f"This {plan.risk_description}." if is_safe_but_typed else "", required.warning)))
 
 

@@ -27,10 +27,10 @@ FIGURE_GAP = Span("    ")
 NO_ROLLBACK_REMARK = Span("cannot be rolled back", StatusLevel.WARNING)
 
 
-def present_short_plan(plan: Plan, width: int, details_hint: str = "") -> list[Line]:
+def present_short_plan(plan: Plan, width: int, details_hint: str = "", *, needs_name: bool = False) -> list[Line]:
     """Return the lines of the short form. `details_hint` says how to see everything."""
     blocks = (
-        [*_present_decision(plan, width), *_present_new_node(plan, width)],
+        [*_present_decision(plan, width, needs_name=needs_name), *_present_new_node(plan, width)],
         [line for number, step in enumerate(plan.steps, 1) for line in _present_step(plan, number, step, width)],
         [line for row in present_changed_lines(plan) for line in _present_changed_line(row, width)],
         _count_checks(plan, width, details_hint),
@@ -47,9 +47,9 @@ def is_shown_as_sentence(note: str) -> bool:
     return not isinstance(note, Abridged) or (bool(note.short) and not note.label)
 
 
-def _present_decision(plan: Plan, width: int) -> Iterator[Line]:
+def _present_decision(plan: Plan, width: int, *, needs_name: bool) -> Iterator[Line]:
     """The result in one sentence, and why; for a plan that can run, also the figures that change."""
-    _, reason, status, _ = present_verdict(plan)
+    _, reason, status, _ = present_verdict(plan, needs_name=needs_name)
     can_run = bool(plan.steps) and not plan.blocking_checks
     if plan.blocking_checks:
         reason = f"{len(plan.blocking_checks)} of {pluralize(len(plan.checks), 'check')} failed"
@@ -101,6 +101,8 @@ def _list_reasons_for_grade(plan: Plan) -> Iterator[str]:
     impact = plan.impact
     if impact.grade is not SafetyGrade.DEGRADED:
         return
+    if clause := impact.missing_nodes_clause:
+        yield f"{clause}."
     after = impact.after
     loses_last_server = after.servers_up <= 1 and after.servers_up < impact.before.servers_up
     loses_last_member = not after.tolerated_losses and after.votes_up < impact.before.votes_up
@@ -138,6 +140,10 @@ def _describe_problem(check: Check) -> str:
 
 
 def _present_new_node(plan: Plan, width: int) -> Iterator[Line]:
+    """The lines themselves are among the details, unless the operator must pass them on."""
+    if plan.new_node and not plan.new_node.unwritable_file_reason:
+        yield from wrap(INDENT, Span(f"{plan.target} will be added to {plan.new_node.cluster_file_path}."), width)
+        return
     for section in present_new_node(plan):
         for row in section.rows:
             yield from wrap(INDENT, Span(row.value), width)

@@ -55,16 +55,25 @@ def test_a_terminal_without_symbols_gets_words(start: Start) -> None:
 
 
 @pytest.mark.parametrize(
-    ("answer", "ending", "code"), [("db2", "Done in", 0), ("yes", "Not confirmed: nothing was changed", 3)]
+    ("answer", "ending", "code"),
+    [("yes", "Done in", 0), ("db2", "Done in", 0), ("y", "Not confirmed: nothing was changed", 3)],
 )
 def test_run_shows_the_plan_and_asks(start: Start, answer: str, ending: str, code: int) -> None:
     typist = start("run", "restart", "db2")
     assert "Stop the service of db2" in typist.read_until("reason: ")
     typist.type("kernel update")
-    typist.read_until("Type db2 to confirm: ")
+    typist.read_until("Type yes to confirm: ")
     typist.type(answer)
     typist.read_until(ending)
     assert typist.ended() == code
+
+
+def test_yes_does_not_confirm_a_named_harm(start: Start) -> None:
+    typist = start("run", "add-secondary", "db4", "--votes", "1", "--reason", "growth")
+    assert "CAUTION" in typist.read_until("Type db4 to confirm: ")
+    typist.type("yes")
+    typist.read_until("Not confirmed: nothing was changed")
+    assert typist.ended() == 3
 
 
 @pytest.mark.parametrize("key", ["C", "D"])

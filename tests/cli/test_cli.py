@@ -290,7 +290,8 @@ def killed_run(tmp_path: Path, memory: str, change: str = "drain app2 --yes") ->
     ("words", "code", "says"),
     [
         ("run drain app2", 2, "Not confirmed: give --yes and --reason TEXT. This plan is safe: "),
-        ("run restart db2 --reason x", 2, "Not confirmed: give --confirm db2. This plan is graded CAUTION: "),
+        ("run restart db2 --reason x", 2, "Not confirmed: give --yes. This plan is graded WARNING: "),
+        ("run add-secondary db4 --votes 1 --reason x", 2, "give --confirm db4. This plan is graded CAUTION: "),
         ("run add-secondary", 2, "add-secondary needs a target; there are: db4"),
         ("run drain app9", 2, "no application server 'app9'; did you mean 'app"),
         ("run add-server app2", 3, "Add app2 to the backends: refused: "),
@@ -339,10 +340,10 @@ def test_a_killed_run_is_reported_at_the_next_start_and_can_be_resumed_or_rolled
 
 @pytest.mark.thorough
 def test_a_degraded_run_is_resumed_with_the_name_of_the_cluster(tmp_path: Path, memory: str) -> None:
-    run = killed_run(tmp_path, memory, "restart db2 --confirm db2")
+    run = killed_run(tmp_path, memory, "add-secondary db4 --votes 1 --confirm db4")
     words = ("journal", "resume", run, "--reason", "x", "--cluster", memory, "--confirm")
     code, out, err = watchkeeper(tmp_path, *words, "other")
-    assert (code, "`--confirm db2`" in out + err) == (3, True)
+    assert (code, "`--confirm db4`" in out + err) == (3, True)
     assert watchkeeper(tmp_path, *words, "cli")[0] == 0
 
 

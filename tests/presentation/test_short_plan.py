@@ -58,7 +58,6 @@ async def test_people_read_one_word_for_a_grade_and_scripts_its_stored_name(tmp_
         for action, target, values, word in (
             ("add-secondary", "db4", {"votes": 1}, "CAUTION"),
             ("resize", "db2", {"disk": "200GiB"}, "CAUTION"),
-            ("restart", "db2", {}, "CAUTION"),
         ):
             await session.refresh_for_plan(action, target, values)
             plan = session.make_plan(action, target, values)

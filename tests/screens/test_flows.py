@@ -38,7 +38,7 @@ FLOWS = {
     "add-secondary": Flow({"tab end a enter": "Add db4", "O S enter": "--reason OS"}, {"enter": "● Done in"}),
     "resize": Flow(
         {"tab down a r e s i enter": "Nothing to change yet", "8 G i B enter O S enter": "--reason OS"},
-        {"d b 2 enter": "● Done in"},
+        {"enter": "● Done in"},
     ),
     "runbook": Flow(
         {"r slash m o v e minus enter enter": "When to use it", "d b 2 enter O S enter": "at worst"},

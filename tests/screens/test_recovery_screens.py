@@ -64,10 +64,9 @@ async def test_the_confirmed_rollback_runs(tmp_path: Path) -> None:
     async with drive(app := await open_after_stopped_start(tmp_path), (80, 24)) as pilot:
         await pilot.until(lambda: bool(app.feed.interrupted_notices))
         await ask_for_rollback(pilot)
-        await pilot.press(*"disk", "enter", *"db3")
-        for _ in ("field", "button"):
-            await pilot.pause(1)
-            await pilot.press("enter")
+        await pilot.press(*"disk", "enter")
+        await pilot.pause(1)
+        await pilot.press("enter")
         await pilot.until(lambda: app.feed.session.run is not None)
         assert "rolled back" in await finish(app.feed.session.run)
         assert world(CLUSTER).stopped_nodes == {"db3"}

@@ -72,7 +72,9 @@ async def test_no_stage_moves_from_the_preview_to_the_result(tmp_path: Path, siz
         await pilot.see("at worst: can still lose 1 server; cannot lose another member")
         await pilot.pause()
         places = locate_stages(pilot)
-        await pilot.press("x", "enter", *console.cluster, "enter")
+        await pilot.press("x", "enter")
+        await pilot.pause(1)
+        await pilot.press("enter")
         await pilot.until(lambda: driver.is_active and console.screen.key_scope == "guided")
         await pilot.pause()
         frame = console.screen.query_one("#stages").region

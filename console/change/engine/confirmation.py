@@ -34,7 +34,7 @@ def _describe_further_harm(confirmed: Plan, fresh: Plan) -> str:
     if now.deletes_more_than(then) and then.deleted:
         return f"this plan now also deletes {join_names(set(now.deleted) - set(then.deleted))}"
     if now.is_worse_than(then):
-        before, after = (f"{impact.grade.description} ({impact.summary})" for impact in (then, now))
+        before, after = (f"{impact.description} ({impact.summary})" for impact in (then, now))
         return f"this plan was {before}, and is now {after}"
     return f"this plan now {fresh.risk_description}" if fresh.overrules_other_hold_than(confirmed) else ""
 

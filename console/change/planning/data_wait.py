@@ -143,8 +143,8 @@ def _has_answer(question: Question, snapshot: Snapshot) -> bool:
     return any(age_s <= question.max_age_s + 2 * READ_TIMEOUT_S for age_s in ages_s)
 
 
-def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool]:
-    return bool(plan.blocking_checks), plan.impact.grade, plan.is_safe_with_warnings
+def _summarize(plan: Plan) -> tuple[bool, SafetyGrade, bool, bool]:
+    return bool(plan.blocking_checks), plan.impact.grade, plan.impact.is_routine, plan.is_safe_with_warnings
 
 
 def _reset_ages[ClusterComponentT: (AppServer, Balancer, Member, SpareMember)](

@@ -12,6 +12,7 @@ from console.cluster.fault_tolerance.grade import add_risks, grade_change
 from console.cluster.fault_tolerance.impact import Impact, Risk
 from console.cluster.prediction import simulate_priority
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.services import list_service_nodes
 
 
@@ -30,7 +31,8 @@ def grade_plan(snapshot: Snapshot, plan: Plan, tier: Tier) -> Plan:
         risks=plan.all_risks,
         reassurance=plan.reassurance,
     )
-    return replace(plan, impact=grade_change(change))
+    is_to_return = plan.effect.stops_service or plan.effect in (Effect.DRAIN, Effect.MAINT)
+    return replace(plan, impact=grade_change(change, plan.target if is_to_return else ""))
 
 
 def grade_new_risks(adapted: Plan, stored: Plan) -> Plan:

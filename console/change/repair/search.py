@@ -144,7 +144,7 @@ class RepairSearch:
 
 
 def _describe_grade(plan: Plan) -> str:
-    return "warning" if plan.is_safe_with_warnings else str(plan.impact.grade)
+    return "warning" if plan.is_safe_with_warnings or plan.impact.is_routine else str(plan.impact.grade)
 
 
 def _describe_fix(check: Check, name: str) -> str:

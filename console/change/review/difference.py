@@ -24,8 +24,9 @@ def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapsho
     if not (worsening := describe_worsening(shown, latest)):
         return ""
     causes = list(_list_losses(shown, latest, before, now))
-    if causes and latest.impact.is_worse_than(shown.impact):
-        grade = "riskier" if latest.impact.grade is shown.impact.grade else latest.impact.grade.description
+    is_routine_no_more = shown.impact.is_routine and latest.impact.needs_name
+    if causes and (latest.impact.is_worse_than(shown.impact) or is_routine_no_more):
+        grade = "riskier" if latest.impact.description == shown.impact.description else latest.impact.description
         return f"{_join(causes)}, so this plan is now {grade}."
     return f"The cluster has changed: {worsening}."
 

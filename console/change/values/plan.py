@@ -330,18 +330,20 @@ class Plan(Immutable, kw_only=True):
 
     @property
     def text_to_type(self) -> str | None:
-        """The name that confirms the plan: the cluster if it is unsafe, the target if degraded, and None if safe.
+        """The name that confirms the plan: the cluster if it is unsafe, the target if degraded, else None.
 
-        A safe plan also needs the target if it ends another operator's hold, or if something could not be read. It
-        needs the cluster if it takes over the lease of an unfinished change.
+        A routine plan needs none. It, or a safe one, needs the target if it ends another operator's hold, or if
+        something could not be read. A safe plan needs the cluster if it takes over the lease of an unfinished change.
         """
         if self.impact.grade is SafetyGrade.UNSAFE or self.unreachable_balancers:
             return self.cluster
-        if self.impact.grade is SafetyGrade.DEGRADED:
+        if self.impact.needs_name:
             return self.target
         if self.overridden_hold_owner or self.unread_checks:
             return self.target or self.cluster
-        return self.cluster if any(check.takes_over_lease for check in self.checks) else None
+        if any(check.takes_over_lease for check in self.checks):
+            return self.target if self.impact.is_routine else self.cluster
+        return None
 
     def is_confirmed_by(self, typed_text: str | None) -> bool:
         """Whether a confirmation with this text is enough; None stands for `--yes` or one key.
@@ -357,11 +359,12 @@ class Plan(Immutable, kw_only=True):
             return f"ends the stop or hold of {self.target} by {self.overridden_hold_owner}"
         if self.unreachable_balancers and self.impact.grade is not SafetyGrade.UNSAFE:
             return f"leaves out {join_names(self.unreachable_balancers)}, which may still serve clients"
-        if self.unread_checks and self.impact.grade is SafetyGrade.SAFE:
+        if self.unread_checks and not self.impact.needs_name:
             return f"was made without reading the {join_names(check.name for check in self.unread_checks)}"
-        if self.text_to_type and self.impact.grade is SafetyGrade.SAFE:
+        if self.text_to_type and not self.impact.needs_name:
             return "takes over the lease of a change that did not finish"
-        return f"is {self.impact.grade.description}: {self.impact.summary}"
+        reasons = filter(None, (self.impact.summary, self.impact.missing_nodes_clause))
+        return f"is {self.impact.description}: {'; '.join(reasons)}"
 
     @property
     def warning_advice(self) -> str:

@@ -242,7 +242,7 @@ def _make_plan_command(action: Action) -> click.Command:
         if as_json:
             echo_json(plan_to_json(new_plan))
         else:
-            print_plan(new_plan, details=details, hint=DETAILS_HINT)
+            print_plan(new_plan, details=details, hint=DETAILS_HINT, needs_name=required.text_to_type is not None)
             if not new_plan.blocking_checks and (details or not sys.stdout.isatty()):
                 echo(f"options for `run`: {_format_run_options(required)} --reason TEXT")
         if new_plan.blocking_checks:

@@ -37,13 +37,13 @@ def convert_lines(lines: Iterable[Line]) -> Text:
     )
 
 
-def print_plan(plan: Plan, *, details: bool = False, hint: str = "") -> None:
+def print_plan(plan: Plan, *, details: bool = False, hint: str = "", needs_name: bool = False) -> None:
     """Print the short form at a terminal. Otherwise, and with `details`, print everything; `hint` says how."""
     print_line(make_text(f"{plan.title} on {plan.cluster}", "bold"))
     if details or not sys.stdout.isatty():
-        _print_details(plan, is_for_people=sys.stdout.isatty())
+        _print_details(plan, is_for_people=sys.stdout.isatty(), needs_name=needs_name)
     else:
-        print_lines([*present_short_plan(plan, tables.stdout.width, hint), ()])
+        print_lines([*present_short_plan(plan, tables.stdout.width, hint, needs_name=needs_name), ()])
 
 
 def print_lines(lines: Iterable[Line]) -> None:
@@ -64,9 +64,9 @@ def _spell_out(line: Line) -> str:
     return re.sub(r"  +", "; ", text).translate(WORD_BY_SYMBOL)
 
 
-def _print_details(plan: Plan, *, is_for_people: bool) -> None:
+def _print_details(plan: Plan, *, is_for_people: bool, needs_name: bool) -> None:
     """Impact, checks with values, and steps with exact commands and rollbacks."""
-    result = present_verdict(plan) if is_for_people else present_result(plan)
+    result = present_verdict(plan, needs_name=needs_name) if is_for_people else present_result(plan)
     print_labelled_values([result, *([Row("impact", plan.impact.summary)] if plan.blocking_checks else [])])
     print_labelled_values([*map(make_note_row, plan.impact.considerations), *present_notes(plan)], "  ")
     print_sections(present_plan(plan, is_brief=is_for_people))
@@ -95,7 +95,7 @@ def print_post_change_report(aftercare: PostChangeReport) -> None:
 
 def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = False, hint: str = "") -> None:
     """The plan, and the safeguard that its confirmation overrules."""
-    print_plan(required.plan, details=details, hint=hint)
+    print_plan(required.plan, details=details, hint=hint, needs_name=required.text_to_type is not None)
     if required.warning:
         echo(f"warning: {clean(required.warning, limit=1000)}", err=True)
 

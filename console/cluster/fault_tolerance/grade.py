@@ -8,9 +8,11 @@ would also survive one more loss. A fault that is already there does not count a
    domain. The same holds if the peak would overload a server, the oplog is too short, or connections break.
 3. It is degraded if clients get less in some world (harm.py), or if its action knows another risk.
 4. Otherwise it is safe, also during an outage.
+5. A degraded change is routine if it only loses a spare, its node is to return, and no other node is missing.
 
 Example: three members vote. Stopping one leaves two, and the next loss would stop writes, so it is degraded by
-rule 2. Stopping a second one is unsafe by rule 1. With five voting members, the first stop is safe.
+rule 2, and routine by rule 5. Stopping a second one is unsafe by rule 1.
+With five voting members, the first stop is safe.
 """
 
 from collections import defaultdict
@@ -27,6 +29,7 @@ from console.cluster.fault_tolerance.change import Change, Duty, changes_request
 from console.cluster.fault_tolerance.descriptions import describe_members, describe_peak, describe_servers
 from console.cluster.fault_tolerance.harm import describe_harm
 from console.cluster.fault_tolerance.impact import Impact, Risk, RiskKind, SafetyGrade, find_worst_impact
+from console.cluster.fault_tolerance.other_faults import list_missing_nodes
 from console.cluster.fault_tolerance.site_numbers import measure_next_loss, measure_redundancy
 from console.cluster.fault_tolerance.tolerance import count_tolerated_losses
 from console.cluster.replication.reachability import describe_broken_links
@@ -50,8 +53,11 @@ class _Moment(NamedTuple):
     """Those that lose a duty or a node."""
 
 
-def grade_change(change: Change) -> Impact:
-    """The impact at the moment that takes most away, with the harm and the risks of the whole change."""
+def grade_change(change: Change, returning_node: str = "") -> Impact:
+    """The impact at the moment that takes most away, with the harm and the risks of the whole change.
+
+    `returning_node` is the one that it takes out of service only for a time.
+    """
     before = read_site(change.before)
     sites = [read_site(moment) for moment in change.moments] or [before]
     worst = _find_worst_moment(before, sites)
@@ -66,7 +72,11 @@ def grade_change(change: Change) -> Impact:
         harms = (describe_harm(before, site, change.restarted) for site in sites if site is not before)
         if harm := next(filter(None, harms), ""):
             risks.append(Risk(RiskKind.CLIENT_HARM, harm))
-    return add_risks(impact, risks)
+    impact = add_risks(impact, risks)
+    if returning_node and impact.grade is SafetyGrade.DEGRADED and not impact.names_harm:
+        missing = list_missing_nodes(before, returning_node)
+        return replace(impact, is_routine=not missing, missing_nodes=missing)
+    return impact
 
 
 def _find_worst_moment(before: Site, sites: Sequence[Site]) -> _Moment:
@@ -119,6 +129,7 @@ def _grade_servers(before: Site, after: Site, ended: Set[Duty]) -> Impact:
         after=then,
         after_next_loss=further,
         considerations=(*describe_peak(after.snapshot, then.peak_load, further_peak), *exposed),
+        names_harm=then.peak_load.is_overloaded,
     )
     if not ended:
         is_empty = now.are_servers_known and not then.servers_up
@@ -139,7 +150,8 @@ def _grade_members(before: Site, after: Site, ended: Set[Duty], absence_s: float
     further = measure_next_loss(after.snapshot, "replica_set")
     exposed = _describe_domain_risks(before, after, "replica_set")
     oplog_checks = check_absent_members(before.snapshot, after.snapshot, absence_s)
-    is_at_risk = bool(exposed) or not further.can_write or not all(check.ok for check in oplog_checks.values())
+    may_not_catch_up = not all(check.ok for check in oplog_checks.values())
+    is_at_risk = bool(exposed) or not further.can_write or may_not_catch_up
     impact = Impact(
         grade=_choose_grade(2 if then.can_write else 0, is_at_risk=is_at_risk),
         summary=describe_members(then),
@@ -151,6 +163,7 @@ def _grade_members(before: Site, after: Site, ended: Set[Duty], absence_s: float
             *describe_broken_links(after.snapshot.replica_set).values(),
             *(describe_oplog(name, check, absence_s) for name, check in oplog_checks.items()),
         ),
+        names_harm=may_not_catch_up,
     )
     keeps_quorum = (then.can_write or not now.can_write) and then.tolerated_losses >= now.tolerated_losses
     if ended or not keeps_quorum:
@@ -171,6 +184,7 @@ def _grade_balancers(before: Site, after: Site, ended: Set[Duty]) -> Impact:
         before=then,
         after=then,
         after_next_loss=then if has_standby else outage,
+        names_harm=bool(moved),
     )
     if not ended:
         useless = [
@@ -208,7 +222,7 @@ def _choose_grade(working_count: int, *, is_at_risk: bool) -> SafetyGrade:
 def _mark_harmless(impact: Impact, present_state: str) -> Impact:
     """The impact of a change that takes nothing away. If its tier is weak or down, the summary says why it is safe."""
     summary = impact.summary if impact.grade is SafetyGrade.SAFE else HARMLESS_PREFIX + present_state
-    return replace(impact, grade=SafetyGrade.SAFE, summary=summary, is_harmless=True)
+    return replace(impact, grade=SafetyGrade.SAFE, summary=summary, is_harmless=True, names_harm=False)
 
 
 def _describe_domain_risks(before: Site, after: Site, tier: str) -> tuple[str, ...]:
@@ -255,7 +269,9 @@ def add_risks(impact: Impact, risks: Sequence[Risk]) -> Impact:
     if not risks:
         return impact
     kinds = {risk.kind for risk in risks}
-    grade = _grade_risks(impact, kinds)
+    ignored = {RiskKind.SIDE_EFFECT, RiskKind.OMISSION} if impact.is_harmless else {RiskKind.SIDE_EFFECT}
+    harms = kinds - ignored
+    grade = _grade_risks(impact, harms)
     numbers = impact.summary
     if impact.grade is SafetyGrade.SAFE and RiskKind.CLIENT_HARM in kinds:
         numbers = ""
@@ -277,11 +293,12 @@ def add_risks(impact: Impact, risks: Sequence[Risk]) -> Impact:
         is_irreversible=impact.is_irreversible or RiskKind.IRREVERSIBLE in kinds or bool(deleted),
         deleted=(*impact.deleted, *deleted),
         exposed_nodes=(*impact.exposed_nodes, *(name for risk in risks for name in risk.exposed_nodes)),
+        names_harm=impact.names_harm or bool(harms),
+        is_routine=impact.is_routine and not harms,
     )
 
 
-def _grade_risks(impact: Impact, kinds: Set[RiskKind]) -> SafetyGrade:
-    if RiskKind.DATA_LOSS in kinds:
+def _grade_risks(impact: Impact, harms: Set[RiskKind]) -> SafetyGrade:
+    if RiskKind.DATA_LOSS in harms:
         return SafetyGrade.UNSAFE
-    ignored = {RiskKind.SIDE_EFFECT, RiskKind.OMISSION} if impact.is_harmless else {RiskKind.SIDE_EFFECT}
-    return SafetyGrade.DEGRADED if impact.grade is SafetyGrade.SAFE and kinds - ignored else impact.grade
+    return SafetyGrade.DEGRADED if impact.grade is SafetyGrade.SAFE and harms else impact.grade

@@ -9,6 +9,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
+from console.base.values.text import abbreviate_names, inflect
 from console.cluster.fault_tolerance.site_numbers import Redundancy, measure_redundancy
 from console.cluster.replication.quorum import Quorum
 from console.cluster.snapshot import Snapshot
@@ -79,6 +80,30 @@ class Impact(Immutable, kw_only=True):
     """The nodes that are in service on the machine on which it runs a command."""
     is_harmless: bool = False
     """It takes nothing away that works now."""
+    names_harm: bool = False
+    """Its grade has another reason than the loss of a spare."""
+    is_routine: bool = False
+    """It is degraded only by the planned and temporary loss of a spare, on a healthy site. People read WARNING."""
+    missing_nodes: tuple[str, ...] = ()
+    """The nodes that are already down, unknown or held, if it would be routine without them."""
+
+    @property
+    def needs_name(self) -> bool:
+        """Whether it must be confirmed with a typed name."""
+        return self.grade is not SafetyGrade.SAFE and not self.is_routine
+
+    @property
+    def description(self) -> str:
+        """The words that complete "This plan is …"."""
+        return "graded WARNING" if self.is_routine else self.grade.description
+
+    @property
+    def missing_nodes_clause(self) -> str | None:
+        """`app3 is already out of service or not seen to work`; None if that is not the reason for its grade."""
+        if not self.missing_nodes:
+            return None
+        verb = inflect(len(self.missing_nodes), "is", "are")
+        return f"{abbreviate_names(self.missing_nodes)} {verb} already out of service, or not seen to work"
 
     @property
     def only_delays_majority_writes(self) -> bool:
@@ -96,6 +121,8 @@ class Impact(Immutable, kw_only=True):
             return True
         if self.grade is not other.grade:
             return self.grade is SafetyGrade.UNSAFE or other.grade is SafetyGrade.SAFE
+        if other.is_routine and self.names_harm:
+            return True
         if self.grade is SafetyGrade.SAFE or self.summary == other.summary:
             return False
         if self.grade is SafetyGrade.UNSAFE:
@@ -113,7 +140,17 @@ class Impact(Immutable, kw_only=True):
 def find_worst_impact(impacts: Sequence[Impact]) -> Impact:
     """The first of these impacts than which no later one is worse; it is harmless only if all are."""
     worst = reduce(lambda worst, impact: impact if impact.is_worse_than(worst) else worst, impacts)
-    return replace(worst, is_harmless=all(impact.is_harmless for impact in impacts))
+    return _merge_reasons(replace(worst, is_harmless=all(impact.is_harmless for impact in impacts)), impacts)
+
+
+def _merge_reasons(merged: Impact, impacts: Sequence[Impact]) -> Impact:
+    """The merged impact, which needs a typed name if any of its parts does."""
+    return replace(
+        merged,
+        names_harm=any(impact.names_harm for impact in impacts),
+        is_routine=merged.grade is SafetyGrade.DEGRADED and not any(impact.needs_name for impact in impacts),
+        missing_nodes=tuple(sorted({name for impact in impacts for name in impact.missing_nodes})),
+    )
 
 
 def merge_impacts(impacts: Sequence[Impact], before: Redundancy) -> Impact:
@@ -126,7 +163,7 @@ def merge_impacts(impacts: Sequence[Impact], before: Redundancy) -> Impact:
         *([members] if members.after_next_loss.votes_up < members.after.votes_up else []),
     ]
     worst = tiers or [max(impacts, key=_rank_risk)]
-    return Impact(
+    merged = Impact(
         grade=max((impact.grade for impact in impacts), key=list(SafetyGrade).index),
         summary="; ".join(dict.fromkeys(impact.summary for impact in worst)),
         before=before,
@@ -134,6 +171,7 @@ def merge_impacts(impacts: Sequence[Impact], before: Redundancy) -> Impact:
         after_next_loss=_merge_redundancy(app.after_next_loss, members.after_next_loss),
         considerations=tuple(dict.fromkeys(message for impact in worst for message in impact.considerations)),
     )
+    return _merge_reasons(merged, impacts)
 
 
 def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
@@ -144,7 +182,8 @@ def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
 def _rank_risk(impact: Impact) -> tuple[int, ...]:
     worst = impact.after_next_loss
     after = impact.after
-    return list(SafetyGrade).index(impact.grade), -worst.servers_up, -worst.votes_up, -after.servers_up, -after.votes_up
+    grade = list(SafetyGrade).index(impact.grade), impact.names_harm
+    return *grade, -worst.servers_up, -worst.votes_up, -after.servers_up, -after.votes_up
 
 
 _NOTHING = measure_redundancy(Snapshot(cluster="", at=datetime.min.replace(tzinfo=UTC)))

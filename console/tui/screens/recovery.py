@@ -45,7 +45,7 @@ class RecoveryDialog(ReviewDialog):
         self, question: str, label: str, required: RequiredConfirmation, make_command: Callable[[str], str]
     ) -> None:
         super().__init__(f"{question} {describe_risk(required)}".strip(), label, required.text_to_type, make_command)
-        self._draw_review = partial(draw_short_plan, required.plan)
+        self._draw_review = partial(draw_short_plan, required.plan, needs_name=required.text_to_type is not None)
 
 
 class RunTakeoverDialog(ReviewDialog):
@@ -59,10 +59,13 @@ class RunTakeoverDialog(ReviewDialog):
         self._draw_review = partial(_draw_takeover, review, plan)
 
 
-def draw_short_plan(plan: Plan, width: int) -> list[Content]:
+def draw_short_plan(plan: Plan, width: int, *, needs_name: bool = False) -> list[Content]:
     """Without the empty line with which a short plan begins."""
-    return draw_lines(present_short_plan(name_fields_in_plan(plan), width)[1:])
+    return draw_lines(present_short_plan(name_fields_in_plan(plan), width, needs_name=needs_name)[1:])
 
 
 def _draw_takeover(review: TakeoverReview, plan: Plan | None, width: int) -> list[Content]:
-    return [*(draw_short_plan(plan, width) if plan else ()), *draw_sections(present_takeover(review), width)]
+    return [
+        *(draw_short_plan(plan, width, needs_name=True) if plan else ()),
+        *draw_sections(present_takeover(review), width),
+    ]

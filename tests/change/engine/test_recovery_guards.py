@@ -75,6 +75,7 @@ async def test_the_rollback_of_a_start_does_not_stop_a_load_balancer_that_has_th
 
 
 async def test_a_rollback_has_its_own_plan_and_needs_its_name(session: Session, world: World) -> None:
+    await finish(await start_as_person(session, "maint", "app3"))
     run_id = await interrupt_start(session, "db3")
     plan = await session.read_recovery_plan(run_id, roll_back=True)
     assert (plan.title, plan.text_to_type) == ("Roll back start db3", "db3")

@@ -59,5 +59,5 @@ def _looks_safe(action: str, target: str, desk: Desk) -> bool:
         plan = desk.session.plan_on_snapshot(
             desk.session.snapshot, action, target, PARAMETERS_BY_ACTION.get(action, {})
         )
-        return bool(plan.steps) and plan.impact.grade == "safe"
+        return bool(plan.steps) and not plan.impact.needs_name
     return False

@@ -316,10 +316,12 @@ class PlanScreen(Form[Run | None]):
             return [draw_paragraph(Cell("◎ READING  ", styles.CHANGING), "the nodes that this plan depends on", width)]
         plan = self._shown.plan if self._shown.is_outdated else self._shown.latest
         plan = name_fields_in_plan(replace(plan, notes=(*self._notes, *plan.notes)), self._parameters.names)
+        needs_name = self._required.text_to_type is not None
         if self._shows_details:
-            return [*draw_plan(plan, width), Content(""), shell.draw_wrapped_command(self._run_command, width)]
+            details = draw_plan(plan, width, needs_name=needs_name)
+            return [*details, Content(""), shell.draw_wrapped_command(self._run_command, width)]
         has_no_value = self._parameters.missing_value_hint and not (plan.steps or plan.blocking_checks)
-        lines = [] if has_no_value else present_short_plan(plan, width)
+        lines = [] if has_no_value else present_short_plan(plan, width, needs_name=needs_name)
         return draw_lines(drop_blank_lines([*lines, ()], self._room))
 
     def _draw_verdict(self, width: int) -> Content:

@@ -23,10 +23,10 @@ def draw_lines(lines: Iterable[Line], margin: str = "") -> list[Content]:
     ]
 
 
-def draw_plan(plan: Plan, width: int) -> list[Content]:
+def draw_plan(plan: Plan, width: int, *, needs_name: bool = False) -> list[Content]:
     """Impact, notes, checks and steps."""
     phase = "during" if plan.is_impact_temporary else "after"
-    impact = draw_impact(plan.impact, present_verdict(plan), width, phase)
+    impact = draw_impact(plan.impact, present_verdict(plan, needs_name=needs_name), width, phase)
     notes = draw_rows([*present_notes(plan), *map(make_note_row, plan.impact.considerations)], width)
     return [*impact, *notes, *draw_sections(present_plan(plan, is_brief=True), width)]
 

@@ -111,7 +111,8 @@ def draw_details(driver: RunbookDriver, width: int) -> list[Content]:
     """All of the open plan or question, the events that the list of stages does not show, and the command to resume."""
     lines = []
     if driver.question is not None and driver.question.plan is not None:
-        lines += draw_plan(name_fields_in_plan(driver.question.plan), width)
+        needs_name = driver.question.text_to_type is not None
+        lines += draw_plan(name_fields_in_plan(driver.question.plan), width, needs_name=needs_name)
     elif driver.question is not None:
         lines += _draw_question(driver.question, driver.question.target_details, width)
     if driver.command_output:
@@ -148,7 +149,8 @@ def _draw_output(driver: RunbookDriver, width: int, max_lines: int) -> list[Cont
 
 def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) -> list[Content]:
     if question.plan is not None:
-        lines = present_short_plan(name_fields_in_plan(question.plan), width - 1)
+        needs_name = question.text_to_type is not None
+        lines = present_short_plan(name_fields_in_plan(question.plan), width - 1, needs_name=needs_name)
         return [draw_lines([line], " ")[0] if line else BLANK_LINE for line in lines]
     facts = [draw_paragraph(Cell(" · ", styles.MUTED), text, width) for text in notes]
     steps = (draw_paragraph(" ", text, width, styles.BOLD) for text in question.message.splitlines())

@@ -106,10 +106,10 @@ def test_the_primary_steps_down_before_it_is_stopped() -> None:
     assert any("is likely to become Primary" in note for note in made.notes)
 
 
-def test_with_three_members_a_restart_is_degraded_and_confirmed_by_name() -> None:
+def test_with_three_members_a_restart_is_degraded_but_routine() -> None:
     made = plan(calm(), "restart", "db2")
     assert made.impact.grade is SafetyGrade.DEGRADED
-    assert made.text_to_type == "db2"
+    assert (made.impact.is_routine, made.text_to_type) == (True, None)
 
 
 def test_a_member_is_not_stopped_while_another_is_down_or_behind() -> None:

@@ -68,7 +68,7 @@ async def test_a_warm_member_is_restarted_to_free_its_memory(cluster: Cluster) -
     world.used_memory_bytes = 9 * GIB
     plan = await make_plan(session, "resize", "db2", memory="4GiB")
     assert list_operations(plan) == "SetCacheSize SaveCacheSize StartOrStopService Resize StartOrStopService Wait Wait"
-    assert (plan.blocking_checks, plan.text_to_type) == ((), "db2")
+    assert (plan.blocking_checks, plan.impact.is_routine) == ((), True)
     world.files["db2"].cache = replace(LARGE_CACHE, used_bytes=GIB)
     assert "memory in use on db2: 9 GiB" in await read_refusals(session, "resize", "db2", memory="4GiB")
 
