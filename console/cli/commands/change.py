@@ -113,7 +113,7 @@ class ActionGroup(CommandGroup):
         return sections
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
-        """The action's command. Raises PlanError with the nearest name."""
+        """Return the command of an action, also for `promote`. Raises PlanError with the nearest name."""
         if args[:1] == [PROMOTE_ACTION_NAME]:
             if len(args) < 2 or args[1].startswith("-"):
                 raise UsageError("Give the member first: `promote MEMBER` is short for `step-down --to MEMBER`")
@@ -215,7 +215,7 @@ async def confirm_plan(
 
 
 async def ask_line(question: str) -> str:
-    """Raises click.Abort at the end of the input."""
+    """Ask a question, and return the line that is typed. Raises click.Abort at the end of the input."""
     if get_settings().background_loop:
         return str(await ask_operator(partial(click.prompt, question, default="", show_default=False, err=True)))
     echo(f"{question}: ", err=True, nl=False)
@@ -347,7 +347,7 @@ async def _review_plan(
 
 
 def _format_run_options(required: RequiredConfirmation) -> str:
-    """Those with which `run` starts this plan now."""
+    """Return the options with which `run` would start this plan now."""
     plan = required.plan
     confirmation = f"--confirm {shlex.quote(plan.cluster)}" if required.without_lease else plan.cli_confirm_option
     return " ".join((confirmation, *required.cli_options))
@@ -357,7 +357,7 @@ def _format_run_options(required: RequiredConfirmation) -> str:
 async def _prepare_plan(
     session: Session, action: Action, target: str, values: dict[str, ParameterValue], *, is_confirmed: bool = False
 ) -> AsyncIterator[Plan]:
-    """The plan on fresh data. A new host is only watched afterwards if a run was started."""
+    """Yield the plan on fresh data. A new host is only watched afterwards if a run was started."""
 
     async def accept_host(question: str) -> bool:
         return is_confirmed or await confirm_new_host(question)
@@ -462,7 +462,7 @@ async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
 
 
 async def ask_step_timeout_choice(event: Event, as_json: bool) -> str:
-    """The operator's choice; NO_ANSWER without a terminal."""
+    """Ask what to do at the deadline of a step. Return NO_ANSWER without a terminal, and with `--json`."""
     if as_json or not sys.stdin.isatty():
         return NO_ANSWER
     choices = {choice: STEP_TIMEOUT_CHOICES.get(choice, choice).lower() for choice in event.choices}
@@ -481,7 +481,7 @@ def ask_choice[ChoiceT: str](prompt: str, choices: Mapping[ChoiceT, str], defaul
 
 @contextlib.contextmanager
 def stop_on_signals(stop: Callable[[str], None]) -> Iterator[None]:
-    """On SIGHUP, SIGTERM and SIGINT, finish the current step and start no other."""
+    """Call `stop` at SIGHUP, SIGTERM or SIGINT during the block, so that the current step is the last one."""
     if (background := get_settings().background_loop) is not None:  # the prompt handles signals and asks what to do
         background.stop_callbacks.append(stop)
         try:

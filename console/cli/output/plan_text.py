@@ -23,7 +23,7 @@ from console.presentation.short_plan import is_shown_as_sentence, present_short_
 
 STYLE_BY_LEVEL = {**tables.CELL_STYLES, StatusLevel.CHANGING: "cyan", StatusLevel.OFF: "dim"}
 WORD_BY_SYMBOL = str.maketrans({"●": "ok:", "▲": "warning:", "■": "failed:", "→": "to"})
-"""For screen readers, and for terminals without these symbols."""
+"""The words that replace symbols for screen readers, and for terminals without them."""
 
 
 def has_symbols() -> bool:
@@ -55,7 +55,7 @@ def print_lines(lines: Iterable[Line]) -> None:
 
 
 def _spell_out(line: Line) -> str:
-    """Without symbols and columns; the symbol before a word in capitals would only repeat it."""
+    """Return a line without symbols and columns. A symbol before a word in capitals is dropped: it only repeats it."""
     text = "".join(clean(span.text, limit=4000) for span in line).strip()
     if line[0] is SHELL_INDENT:
         return text
@@ -65,7 +65,7 @@ def _spell_out(line: Line) -> str:
 
 
 def _print_details(plan: Plan, *, is_for_people: bool, needs_name: bool) -> None:
-    """Impact, checks with values, and steps with exact commands and rollbacks."""
+    """Print the impact, the checks with their values, and the steps with exact commands and rollbacks."""
     result = present_verdict(plan, needs_name=needs_name) if is_for_people else present_result(plan)
     print_labelled_values([result, *([Row("impact", plan.impact.summary)] if plan.blocking_checks else [])])
     print_labelled_values([*map(make_note_row, plan.impact.considerations), *present_notes(plan)], "  ")
@@ -94,7 +94,7 @@ def print_post_change_report(aftercare: PostChangeReport) -> None:
 
 
 def print_plan_to_confirm(required: RequiredConfirmation, *, details: bool = False, hint: str = "") -> None:
-    """The plan, and the safeguard that its confirmation overrules."""
+    """Print the plan, and the safeguard that its confirmation overrules."""
     print_plan(required.plan, details=details, hint=hint, needs_name=required.text_to_type is not None)
     if required.warning:
         echo(f"warning: {clean(required.warning, limit=1000)}", err=True)
