@@ -88,7 +88,7 @@ def present_check(check: Check, *, is_brief: bool = False) -> Row:
 
 
 def present_plan(plan: Plan, *, is_brief: bool = False) -> tuple[Section, ...]:
-    """New lines of the cluster file; the checks, failed ones first, and the steps."""
+    """Return the sections of a plan: new and changed lines of files, the checks (failed ones first), the steps."""
     checks = [
         present_check(check, is_brief=is_brief)
         for result in SEVERITY_BY_CHECK_RESULT

@@ -49,7 +49,10 @@ class RecoveryDialog(ReviewDialog):
 
 
 class RunTakeoverDialog(ReviewDialog):
-    """The name of the cluster must be typed. `plan` continues a single change; a runbook shows its plans later."""
+    """Shows another operator's run, and asks for the name of the cluster before it is taken over.
+
+    `plan` continues a single change; a runbook shows its plans later.
+    """
 
     def __init__(self, review: TakeoverReview, verb: str, cluster: str, plan: Plan | None = None) -> None:
         work = review.work
@@ -60,7 +63,7 @@ class RunTakeoverDialog(ReviewDialog):
 
 
 def draw_short_plan(plan: Plan, width: int, *, needs_name: bool = False) -> list[Content]:
-    """Without the empty line with which a short plan begins."""
+    """Draw the short form of a plan, without the empty line with which it begins."""
     return draw_lines(present_short_plan(name_fields_in_plan(plan), width, needs_name=needs_name)[1:])
 
 

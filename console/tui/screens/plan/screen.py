@@ -75,7 +75,7 @@ class PlanScreen(Form[Run | None]):
         reason: str = "",
         notes: tuple[str, ...] = (),
     ) -> None:
-        """`notes` are shown before those of the plan, such as what a rollback leaves."""
+        """Make the first plan. `notes` are shown before those of the plan, such as what a rollback leaves."""
         super().__init__()
         self._notes = notes
         self._feed = feed
@@ -143,7 +143,10 @@ class PlanScreen(Form[Run | None]):
         self._show()
 
     def action_show_options(self) -> None:
-        """They stay visible from now on: a value that is part of the plan must not be hidden."""
+        """Show the folded options.
+
+        They stay visible from now on: a value that is part of the plan must not be hidden.
+        """
         for field in reversed(self._parameters.folded_fields):
             field.display = True
             self.set_focus(field.query_one(Input))
@@ -227,7 +230,10 @@ class PlanScreen(Form[Run | None]):
         }[blocker]
 
     async def _read_and_recheck(self) -> None:
-        """The operator may have just corrected what a host has reported for an earlier plan."""
+        """Read the target and check the plan again. The hosts of a refused plan are asked anew.
+
+        The operator may have just corrected what a host has reported for an earlier plan.
+        """
         session = self._feed.session
         plan = self._shown.plan
         for question in list_questions(plan) if plan.blocking_checks else ():
@@ -241,7 +247,7 @@ class PlanScreen(Form[Run | None]):
             self._show()
 
     def _follow_cluster(self, shown: Snapshot) -> None:
-        """The plan follows the newest snapshot, also while the screens are paused."""
+        """Check the plan again if the newest snapshot needs that, also while the screens are paused."""
         if self._shown.needs_recheck(self._feed.newest_snapshot or shown):
             self._recheck()
         else:
@@ -292,7 +298,10 @@ class PlanScreen(Form[Run | None]):
         self._can_start = can_start
 
     def _arrange(self) -> None:
-        """Values that must be entered are above the plan, where they do not move while it changes with each key."""
+        """Place the fields and mark the nodes of the change.
+
+        Values that must be entered are above the plan, where they do not move while it changes with each key.
+        """
         change = self.query_one("#change")
         if self._parameters.missing_value_hint and change.children[0] is not self._parameters:
             change.move_child(self._parameters, before=0)
@@ -325,7 +334,7 @@ class PlanScreen(Form[Run | None]):
         return draw_lines(drop_blank_lines([*lines, ()], self._room))
 
     def _draw_verdict(self, width: int) -> Content:
-        """While all is well, without the figures: the plan has its own."""
+        """Draw the verdict; while all is well without its figures, because the plan has its own."""
         is_healthy = self._feed.verdict and self._feed.verdict.condition is Condition.HEALTHY
         return draw_verdict(self._feed, BRIEF_VERDICT_WIDTH if is_healthy else width)
 
