@@ -40,7 +40,7 @@ def _describe_further_harm(confirmed: Plan, fresh: Plan) -> str:
 
 
 def check_confirmation(run: Run, lock: ClusterLock, current: Plan) -> None:
-    """Raises RunRefused unless the confirmation covers the plan as it is now."""
+    """Raise RunRefused unless the confirmation covers the plan as it is now."""
     given = run.confirmation
     if given.plan_hash is not None and given.plan_hash not in (run.plan.hash, current.hash):
         problem = f"the confirmed plan {given.plan_hash} is out of date: the current plan is {run.plan.hash}"
@@ -55,7 +55,7 @@ def check_confirmation(run: Run, lock: ClusterLock, current: Plan) -> None:
 
 
 def check_typed_cluster_name(run: Run, lock: ClusterLock) -> None:
-    """Raises RunRefused if a run without the lease was not confirmed with the name of the cluster."""
+    """Raise RunRefused if a run without the lease was not confirmed with the name of the cluster."""
     name = run.plan.cluster
     if lock.without_lease and run.confirmation.typed_text != name:
         hint = f"Type {name} to confirm (`--confirm {shlex.quote(name)}`)"

@@ -22,9 +22,9 @@ from console.cluster.snapshot.questions import CacheQuestion, ExtraReads, Questi
 from console.watch.polling.source import READ_TIMEOUT_S
 
 MAX_WAIT_S = 10.0
-"""Longer than one complete read; after this time, old data counts as a failed check."""
+"""How long a plan waits for fresh data: longer than one complete read. Then old data counts as a failed check."""
 MAX_HOST_WAIT_S = READ_TIMEOUT_S
-"""Tests on a host have their own time limits, and their result says more than "not read yet"."""
+"""How long a plan waits for tests on a host. They have time limits, and their result says more than "not read"."""
 
 WAIT_INTERVAL_S = 0.25
 
@@ -35,7 +35,7 @@ class FreshDataWaiter:
     """Follows one plan until it is shown. It only delays what is shown: a run repeats all checks on fresh data."""
 
     def __init__(self, planner: PlanFactory, *, needs_new_answers: bool = False) -> None:
-        """With `needs_new_answers`, even a recent answer of a host refuses nothing if it is older than this waiter."""
+        """Begin to wait. With `needs_new_answers`, a host's answer refuses nothing if it is older than this waiter."""
         self._planner = planner
         self._needs_new_answers = needs_new_answers
         self._opened_s = time.monotonic()
@@ -54,7 +54,10 @@ class FreshDataWaiter:
         return time.monotonic() - self._since_s < limit_s
 
     def _is_refused_by_earlier_answers(self, plan: Plan, snapshot: Snapshot) -> bool:
-        """The host may have been repaired since it answered for an earlier plan, and is being asked again."""
+        """Whether the plan is refused, and relies on an answer that a host gave for an earlier plan.
+
+        The host may have been repaired since, and is being asked again.
+        """
         open_s = time.monotonic() - self._opened_s
         questions = list_questions(plan) if plan.blocking_checks and open_s < MAX_HOST_WAIT_S else []
         return any(
@@ -73,7 +76,10 @@ class FreshDataWaiter:
 
 
 def has_unread_balancer(snapshot: Snapshot) -> bool:
-    """A load balancer can be left out only after a read has failed, which takes long if its host is off."""
+    """Whether the first read of a load balancer has not ended.
+
+    A load balancer can be left out only after a read has failed, which takes long if its host is off.
+    """
     return any(map(is_not_read_yet, snapshot.balancers))
 
 
@@ -100,7 +106,7 @@ def depends_on_age(plan: Plan, snapshot: Snapshot, planner: PlanFactory) -> bool
 
 
 def list_age_limits_passed(snapshot: Snapshot, target: str) -> list[bool]:
-    """For each observation whose age a plan for this target checks: whether it is too old."""
+    """Return whether each observation is too old, of those whose age a plan for this target checks."""
     tiers = snapshot.app_servers, snapshot.spare_servers, snapshot.balancers, snapshot.replica_set.members
     passed = [part.age_s is not None and not is_fresh(part.age_s) for tier in tiers for part in tier]
     passed += [spare.age_s is not None and spare.age_s > MAX_SPARE_MEMBER_AGE_S for spare in snapshot.spare_members]
@@ -138,7 +144,10 @@ def find_pending_inspection(plan: Plan, snapshot: Snapshot) -> Question | None:
 
 
 def _has_answer(question: Question, snapshot: Snapshot) -> bool:
-    """The answer for an earlier plan does not count. One for an open plan grows older during its read and the next."""
+    """Whether the snapshot has an answer that is recent enough.
+
+    The answer for an earlier plan does not count. One for an open plan grows older during its read and the next.
+    """
     ages_s = (found.age_s or 0.0 for found in snapshot.inspections if found.request == question.request)
     return any(age_s <= question.max_age_s + 2 * READ_TIMEOUT_S for age_s in ages_s)
 
@@ -154,7 +163,7 @@ def _reset_ages[ClusterComponentT: (AppServer, Balancer, Member, SpareMember)](
 
 
 def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
-    """A refusal or a warning may be caused by a read that has not ended."""
+    """Whether a read that has not ended may be the cause of a refusal or a warning."""
     if list_unread_host_inspections(plan, snapshot):
         return True
     if find_pending_inspection(plan, snapshot) and not all(check.ok for check in plan.checks):

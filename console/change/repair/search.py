@@ -44,11 +44,14 @@ class RepairSearch:
         self._plans: dict[object, Plan] = {}
 
     def find_repair(self) -> Repair | None:
-        """None if no action applies, and the finding has an instruction of its own."""
+        """Return the first accepted step; None if no action applies, and the finding has an instruction of its own."""
         return next(filter(None, map(self.accept, self.possible_steps)), None)
 
     def accept(self, step: PossibleStep) -> Repair | None:
-        """None if it is refused. One whose checks still wait for a host is accepted, so the step does not jump."""
+        """Return the step as it is shown; None if its plan is refused.
+
+        One whose checks still wait for a host is accepted, so that the shown step does not jump.
+        """
         repair = self.make_repair(step)
         if not step.action:
             return self._add_last_resort(repair) if step.has_last_resort else repair
@@ -69,7 +72,7 @@ class RepairSearch:
         return plan
 
     def preview_plan(self, step: PossibleStep) -> Plan | None:
-        """Its plan, for which no host is asked; None if there is none."""
+        """Return the plan of a step, for which no host is asked; None if there is none."""
         node = self._snapshot.find_node(step.target)
         if step.need is Need.POSSIBLE and not (node and node.has_service):
             return None
@@ -102,7 +105,7 @@ class RepairSearch:
         return next((check for check in checks if check in plan.blocking_checks), None)
 
     def make_repair(self, step: PossibleStep) -> Repair:
-        """That step as it is shown, without a grade."""
+        """Return a step as it is shown, without a grade."""
         instruction, hosts = step.correction or ("", ())
         return Repair(
             finding=self.finding.key,
@@ -126,7 +129,10 @@ class RepairSearch:
         )
 
     def _add_last_resort(self, repair: Repair) -> Repair:
-        """If several values are possible for a parameter, the operator chooses one."""
+        """Return the repair with a runbook that gives up its lost members, if one can complete.
+
+        If several values are possible for a parameter, the operator chooses one.
+        """
         resorts = list_last_resorts(repair.hosts, self._snapshot)
         accepted = [(runbook.name, values) for runbook, values in resorts if self._can_complete(runbook, values)]
         if not accepted:
