@@ -50,7 +50,7 @@ class _Moment(NamedTuple):
     site: Site
     ended_duties: Set[Duty]
     tiers: Sequence[str]
-    """Those that lose a duty or a node."""
+    """The tiers that lose a duty or a node."""
 
 
 def grade_change(change: Change, returning_node: str = "") -> Impact:
@@ -80,7 +80,10 @@ def grade_change(change: Change, returning_node: str = "") -> Impact:
 
 
 def _find_worst_moment(before: Site, sites: Sequence[Site]) -> _Moment:
-    """The last one that ends the most duties. If none ends any: the first with the most absent nodes, or the end."""
+    """Return the last moment that ends the most duties.
+
+    If none ends any, return the first one with the most absent nodes, or else the end of the change.
+    """
     duties_by_site = {site: list_ended_duties(before, site) for site in reversed(sites)}
     absent_by_site = {site: _list_absent_nodes(before, site) for site in sites}
     worst = max(duties_by_site, key=lambda site: len(duties_by_site[site]))
@@ -114,7 +117,10 @@ def _grade_tier(change: Change, before: Site, moment: _Moment, tier: str) -> Imp
 
 
 def _grade_servers(before: Site, after: Site, ended: Set[Duty]) -> Impact:
-    """Only the backends that lose a server count, on each load balancer, because any of them may get the clients."""
+    """Grade what a change does to the application servers.
+
+    Only the backends that lose a server count, but on each load balancer, because any of them may get the clients.
+    """
     now = measure_redundancy(before.snapshot)
     then = measure_redundancy(after.snapshot)
     further = measure_next_loss(after.snapshot, "app")
@@ -172,7 +178,10 @@ def _grade_members(before: Site, after: Site, ended: Set[Duty], absence_s: float
 
 
 def _grade_balancers(before: Site, after: Site, ended: Set[Duty]) -> Impact:
-    """The move of an address breaks connections, so it is never safe while its holder may serve anybody."""
+    """Grade what a change does to the load balancers.
+
+    The move of an address breaks connections, so it is never safe while its holder may serve anybody.
+    """
     then = measure_redundancy(before.snapshot)
     outage = replace(then, servers_up=0, serving_weight_fraction=0.0)
     has_standby = count_tolerated_losses(after, "balancer") > 0
@@ -238,7 +247,7 @@ def _describe_domain_risks(before: Site, after: Site, tier: str) -> tuple[str, .
 
 
 def _list_domains_and_machines(site: Site) -> Iterator[tuple[str, str, Set[str]]]:
-    """The name of each, its failure domain, and its nodes."""
+    """Yield the name, the failure domain and the nodes of each failure domain and each shared machine."""
     snapshot = site.snapshot
     parts: list[AppServer | Balancer | Member] = [
         *snapshot.balancers,

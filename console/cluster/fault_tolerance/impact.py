@@ -28,7 +28,7 @@ class RiskKind(StrEnum):
     OMISSION = auto()
     """A part of the site is left out, which matters only if the plan takes something away."""
     SIDE_EFFECT = auto()
-    """It must be said, but changes no grade."""
+    """A consequence that must be mentioned, but changes no grade."""
 
 
 class Risk(Immutable):
@@ -51,12 +51,12 @@ class SafetyGrade(StrEnum):
 
     @property
     def word(self) -> str:
-        """What people read. DEGRADED is a verdict on the cluster, so only scripts and stored data get that name."""
+        """The word that people read. DEGRADED is a verdict on the cluster, so only scripts and stored data use it."""
         return "caution" if self is SafetyGrade.DEGRADED else self.value
 
     @property
     def description(self) -> str:
-        """Completes "This plan is …"."""
+        """The words that complete "This plan is …"."""
         return f"graded {self.word.upper()}" if self is SafetyGrade.DEGRADED else self.word
 
 
@@ -71,15 +71,15 @@ class Impact(Immutable, kw_only=True):
     considerations: tuple[str, ...] = field(name="weighed", default=())
     """What else was considered, one sentence each: the peak, failure domains, the oplog."""
     is_irreversible: bool = field(name="is_final", default=False)
-    """It cannot be reversed, which may be the only reason for its grade."""
+    """Whether the change cannot be reversed, which may be the only reason for its grade."""
     is_temporary: bool = field(name="is_brief", default=False)
-    """It ends with the plan, although the target is not restarted."""
+    """Whether the change ends with the plan, although the target is not restarted."""
     deleted: tuple[str, ...] = ()
     """The names of the databases or files that it deletes."""
     exposed_nodes: tuple[str, ...] = ()
     """The nodes that are in service on the machine on which it runs a command."""
     is_harmless: bool = False
-    """It takes nothing away that works now."""
+    """Whether the change takes nothing away that works now."""
     names_harm: bool = False
     """Its grade has another reason than the loss of a spare."""
     is_routine: bool = False
@@ -138,7 +138,7 @@ class Impact(Immutable, kw_only=True):
 
 
 def find_worst_impact(impacts: Sequence[Impact]) -> Impact:
-    """The first of these impacts than which no later one is worse; it is harmless only if all are."""
+    """Return the worst of these impacts, or the first of equally bad ones. It is harmless only if all are."""
     worst = reduce(lambda worst, impact: impact if impact.is_worse_than(worst) else worst, impacts)
     return _merge_reasons(replace(worst, is_harmless=all(impact.is_harmless for impact in impacts)), impacts)
 
@@ -175,7 +175,7 @@ def merge_impacts(impacts: Sequence[Impact], before: Redundancy) -> Impact:
 
 
 def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
-    """The application servers of one moment, and the replica set of another."""
+    """Combine the numbers of the application servers at one moment with those of the replica set at another."""
     return replace(app, **{name: getattr(members, name) for name in Quorum.__struct_fields__})
 
 

@@ -31,16 +31,19 @@ from console.ports.protocols import Refused
 
 COMPARISON_PAUSES_S = (0.0, 0.25)
 LIST_TIMEOUT_S = 3.0
-"""The answer causes only warnings, so a slow member must not hold up its own repair for long."""
+"""The time limit for listing clients.
+
+The answer causes only warnings, so a slow member must not hold up its own repair for long.
+"""
 MAX_RECONNECT_S = 60.0
 """The longest default time between two checks of a driver: that of PHP."""
 COMMON_START_S = 10.0
-"""Members that have started within this time of each other were found by their clients together."""
+"""The time within which members must have started, for their clients to have found them together."""
 
 
 @runtime_checkable
 class ListsClients(Protocol):
-    """Only the bundled plugins offer this."""
+    """A plugin that can list the clients and the reads of a member. Only the bundled plugins offer this."""
 
     async def list_clients(self, member: str) -> Sequence[ConnectedClient]:
         """Return the applications that are connected to it. Raises Refused."""
@@ -57,7 +60,7 @@ def can_have_clients(member: Member) -> bool:
 
 
 async def read_member_clients(plugin: ListsClients, snapshot: Snapshot, member: Member) -> MemberClients:
-    """Raises Refused."""
+    """Return the long reads of a member, and the clients that are connected to it alone. Raises Refused."""
     try:
         async with asyncio.timeout(LIST_TIMEOUT_S):
             (reads, clients), shutdown_wait_s = await run_together(
@@ -102,7 +105,10 @@ async def _find_direct_clients(
     others: Sequence[Member],
     clients: Sequence[ConnectedClient],
 ) -> Sequence[ConnectedClient]:
-    """On an ordinary site, the first other member has all clients, and nothing more is read. Raises Refused."""
+    """Return the clients that are connected to no other member. Raises Refused.
+
+    On an ordinary site, the first other member has all clients, and nothing more is read.
+    """
     own_hosts = _list_machine_hosts(snapshot, member)
     for pause_s in COMPARISON_PAUSES_S:
         if not clients:

@@ -29,7 +29,7 @@ from console.watch.instances.plugin_instances import PluginInstances
 
 
 class InspectionReaders:
-    """For one version of the cluster file."""
+    """Answers each question with its reader, for one version of the cluster file."""
 
     def __init__(
         self,
@@ -75,10 +75,10 @@ class InspectionReaders:
             questions.BackupQuestion: copies.inspect_backup,
             questions.ApplicationStartQuestion: hosts.inspect_application_start,
         }
-        """The plugin of the replica set answers all others."""
+        """The reader of each type of question. The plugin of the replica set answers all other types."""
 
     async def read(self, question: questions.Question) -> Inspection:
-        """Raises Refused, or any error of a plugin."""
+        """Return the answer to a question. Raises Refused, or any error of a plugin."""
         return await self._reader_by_type.get(type(question), self._inspect_member)(question)
 
     async def _add_site_certificate(
