@@ -76,7 +76,7 @@ def load_stored_plan(state: RunState, cluster: LiveCluster) -> Plan:
 
 
 def _list_returned_nodes(state: RunState, journal: Journal) -> set[str]:
-    """Those whose hold another run has ended since this one began, and that no later run has taken out again."""
+    """Return the nodes whose hold another run has ended since this one began, unless a later run holds them again."""
     later = (record for record in journal.read_newest(MAX_RECORDS) if record.at >= state.records[0].at)
     others = (record for record in later if record.may_belong_to(state.cluster) and record.run_id != state.run_id)
     newest = {record.target: record.event for record in others if isinstance(record.event, events.HoldBegun)}

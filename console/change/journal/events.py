@@ -208,7 +208,7 @@ class ShutdownWaitIntent(JournalEvent, tag="step.shutdown_wait"):
 
 
 class ShutdownWaitShortened(ShutdownWaitIntent, tag="step.shutdown_shortened"):
-    """That intent before a stop, with what restores the time."""
+    """Written before a member's wait is shortened for a stop. It has the former value, to restore it."""
 
     member: str = ""
     process_id: str = ""

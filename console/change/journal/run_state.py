@@ -126,7 +126,7 @@ class RunState(Immutable, kw_only=True):
 
     @property
     def shortened_shutdown(self) -> events.ShutdownWaitShortened | None:
-        """Its change of a member's wait at shutdown, unless it has restored that wait, or has proved the stop."""
+        """The run's change of a member's wait at shutdown; None once the wait is restored or the stop is proved."""
         for record in reversed(self.records):
             is_proof = isinstance(record.event, events.StepVerified) and record.outcome == "success"
             if is_proof or isinstance(record.event, events.ShutdownWaitRestored):
