@@ -64,20 +64,20 @@ async def read_application_start(plugins: PluginInstances, node: Node, ports: Co
     services = _list_named_services(plugins.services.get(node.name))
     if node.name in plugins.services and not services:  # its commands may restart a part of a unit, like supervisorctl
         raise Refused("its `service` names no unit or container")
-    doubt = None
     try:
-        if services and services[0].checks_application and supports(reader, ReadsRequestPath):
-            path = await reader.read_request_path(node.name, ports, services)
-            services, doubt = _choose_applications(path, node, services)
+        services, doubt = await _choose_applications(reader, node, ports, services)
         return replace(await reader.read_application_start(node.name, ports, services), doubt=doubt)
     except ShellError as problem:
         raise Refused(str(problem)) from None
 
 
-def _choose_applications(
-    path: RequestPath, node: Node, named: list[NamedService]
+async def _choose_applications(
+    reader: object, node: Node, ports: Collection[int], named: list[NamedService]
 ) -> tuple[list[NamedService], str | None]:
-    """The services whose start counts, and why they may not have the application."""
+    """Return the services whose start counts, and why they may lack the application. Raises ShellError."""
+    if not (named and named[0].checks_application and supports(reader, ReadsRequestPath)):
+        return named, None
+    path = await reader.read_request_path(node.name, ports, named)
     result = judge_table(path, node, "service", named)
     if result is None or result.is_passed:
         return named, None
