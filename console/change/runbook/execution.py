@@ -10,7 +10,7 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial, reduce
-from itertools import dropwhile, takewhile, zip_longest
+from itertools import dropwhile, takewhile
 
 from msgspec.structs import replace
 
@@ -303,8 +303,8 @@ class RunbookRun:
             for number, stage in list_stages(self.progress.runbook, self.progress.parameter_values):
                 tasks = await self._list_tasks(str(number), stage)
                 open_tasks = [task for task in tasks if not self.progress.is_stage_completed(task.key)]
-                for task, following in zip_longest(open_tasks, open_tasks[1:]):
-                    async with self._stage.read_ahead.read_beside(task, following):
+                for position, task in enumerate(open_tasks, 1):
+                    async with self._stage.read_ahead.read_beside(task, open_tasks[position:]):
                         async for event in self._run_stage(task):
                             yield event
         except RecheckRequested:

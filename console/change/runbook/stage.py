@@ -681,6 +681,7 @@ class StageRunner:
         )
         await self._context.record(replace(started, changed_nodes=list_changed_nodes(run.plan, target, snapshot)))
         async for run_event in run.follow():
+            self.read_ahead.note_progress(run)
             yield RunbookEvent(kind="event", task=task, action_event=run_event)
         outcome = await run.wait()
         self.current_run = None
@@ -722,7 +723,7 @@ class StageRunner:
         """Like `_make_plan`, on new data. A check that fails on data that was read ahead may pass by now."""
         if self.read_ahead.take(task, target):
             plan, resume_id = await self._make_plan(task, target, undo_id)
-            if all(check.ok for check in plan.checks):
+            if plan.steps and all(check.ok for check in plan.checks):  # only a run checks its plan again
                 return plan, resume_id
         await self._session.refresh_for_plan(task.stage.planned_action, target, task.parameters)
         return await self._make_plan(task, target, undo_id)

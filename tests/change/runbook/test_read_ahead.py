@@ -3,6 +3,7 @@
 import asyncio
 import time
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -65,3 +66,22 @@ async def test_a_member_that_fails_soon_after_its_return_keeps_the_next_one_runn
         _, moments = await followed(await begun(session, Says(), RESTARTS.replace("STEADY_S", "2")), kill_during_wait)
         assert len(told(moments, "plan")) == 1
         assert "members that are PRIMARY or up to date: 2 of 3" in told(moments, "stopped")[0]
+
+
+async def test_the_reads_for_the_next_server_run_beside_the_return_of_this_one(tmp_path: Path) -> None:
+    text = RESTARTS.replace("each secondary", "each app server").replace("STEADY_S", "0")
+    async with memory_session(tmp_path) as (session, _):
+        refresh_for_plan = session.refresh_for_plan
+        changed_during_read: dict[str, list[str]] = {}
+
+        def is_changing() -> bool:
+            return session.run is not None and session.run.outcome is None
+
+        async def note_read(action: str, target: str, parameters: Any) -> object:
+            changed_during_read.setdefault(target, []).append(session.run.plan.target if is_changing() else "")
+            return await refresh_for_plan(action, target, parameters)
+
+        vars(session)["refresh_for_plan"] = note_read
+        run, _ = await followed(await begun(session, Says(), text))
+        assert run.progress.outcome == "done"
+        assert (changed_during_read["app2"], changed_during_read["app3"]) == (["app1"], ["app2"])
