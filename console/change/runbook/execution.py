@@ -55,6 +55,7 @@ from console.change.runbook.operator import (
     expand_tasks,
     find_task,
 )
+from console.change.runbook.patch_proof import PatchObserver
 from console.change.runbook.progress import RunbookProgress, get_runbook_run, read_change_records, read_progress
 from console.change.runbook.resume_lock import lock_resumes
 from console.change.runbook.rollback import (
@@ -241,6 +242,8 @@ class RunbookRun:
         problem = await self._end_downtime()
         problems = [RunbookEvent(kind="changed", message=problem)] if problem else []
         await self._context.session.poller.inspect(*list_final_questions(progress, self._context.session.snapshot))
+        if not progress.is_rolling_back:
+            await PatchObserver(self._context).repeat_failed_readings()
         result = self._ending.choose_result()
         message = reduce(join_sentences, [*result.reasons, *result.notes] or [""])
         await self._record_end(result.outcome, message, result.state_by_machine)

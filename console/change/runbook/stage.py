@@ -90,7 +90,7 @@ from console.change.runbook.tables import PLACEHOLDER_PATTERN, StageTable
 from console.change.runbook.target import check_condition, describe_target
 from console.change.runbook.tiers import explain_absent_tier
 from console.change.runbook.trial import ServerTrials
-from console.change.runbook.work_conditions import list_work_questions
+from console.change.runbook.work_conditions import list_start_questions_of_target, list_work_questions
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan, PlanError, describe_blocking_checks
 from console.cluster.replication.quorum import measure_quorum
@@ -190,6 +190,10 @@ class StageRunner:
         versions = {m.name: m.version for m in snapshot.replica_set.members if m.name in task.nodes and m.version}
         failing_tests = await self._list_failing_tests(task)
         boot_id = node.boot_id if node else ""
+        for question in list_start_questions_of_target(self._progress.runbook, snapshot, task):
+            await self._session.poller.inspect(question)
+            start = self._session.snapshot.get_inspection(question).application_start
+            reached = replace(reached, is_start_known=start is not None)
         return replace(reached, boot_id=boot_id, versions=versions or None, failing_tests=failing_tests or None)
 
     async def _do_observed_work(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:

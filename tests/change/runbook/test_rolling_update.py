@@ -8,6 +8,7 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.inspection import ApplicationStart
+from console.ports.protocols import Refused
 from plugins.memory import world
 from tests.change.runbook.commands import simulate_hosts
 from tests.change.runbook.operator import Says, followed
@@ -45,3 +46,23 @@ async def test_without_a_service_a_person_restarts_it_and_the_host_must_show_tha
         await followed(await confirm_once(session, operator := Says(), "rolling-update", only="app2"))
     assert world(CLUSTER).get_admin_states("app2") == {admin}
     assert is_restarted or "php-fpm.service has run since" in operator.problems[0].problem
+
+
+@pytest.mark.parametrize("was_readable", [True, False])
+async def test_an_unreadable_start_is_unproved_unless_it_could_never_be_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, was_readable: bool
+) -> None:
+    async def read_start(*_: object) -> ApplicationStart:
+        if not was_readable or any("Update app2 now" in asked for asked in operator.asked):
+            raise Refused("no answer")
+        return ApplicationStart("php-fpm.service", datetime.now(UTC) - timedelta(hours=1))
+
+    monkeypatch.setattr("console.watch.inspection.stop_inspection.read_application_start", read_start)
+    async with open_console(tmp_path, "ann", remove_services) as session:
+        run, _ = await followed(await confirm_once(session, operator := Says(), "rolling-update", only="app2"))
+    if was_readable:
+        assert (run.progress.outcome, world(CLUSTER).get_admin_states("app2")) == ("stopped", {Admin.MAINT})
+        assert "unknown: no answer" in operator.problems[0].problem
+    else:
+        assert run.progress.outcome == "done"
+        assert "Not checked: 'the new code runs (app2)'" in run.progress.result_notes

@@ -1,5 +1,7 @@
 """rolling-patch with the proposed command: it looks first, proves the patch, and names every machine."""
 
+import asyncio
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,7 @@ from console.change.runbook.package_lists import PackageChange, pack_packages, u
 from console.change.runbook.progress import get_runbook_run, has_changed_something
 from console.change.runbook.report_reader import read_report
 from console.cluster.snapshot.packages import PendingUpdate, UpdatedPart, UpdateState
+from console.ports.protocols import Refused
 from console.ports.protocols.commands import Command
 from console.ports.protocols.reboot import Kernels
 from console.presentation.runbooks import list_dry_run_warnings, present_hosts
@@ -22,7 +25,14 @@ from console.session import Session
 from plugins.memory import world
 from tests.change.runbook.commands import PROPOSED, SimulatedHosts, find_machine, simulate_hosts
 from tests.change.runbook.operator import Says, followed, told
-from tests.change.runbook.shared_machines import NODES_BY_MACHINE, list_leftovers, open_site
+from tests.change.runbook.shared_machines import (
+    NODES_BY_MACHINE,
+    REBOOT_S,
+    Rebooter,
+    list_leftovers,
+    open_site,
+    power_on,
+)
 from tests.change.runbook.test_commands import stop_during_command
 from tests.change.runbook.test_patch_night import confirm_once, install_kernel
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
@@ -173,7 +183,68 @@ async def test_the_system_can_ask_for_a_reboot(tmp_path: Path, hosts: SimulatedH
     async with open_site(tmp_path) as session:
         run, _ = await followed(await confirm_once(session, Says(), command="update", only="pw3", reboot=mode))
     assert get_rows(run)["pw3"].cells["reboot"] == reboot
-    assert ("pw3 still needs a reboot" in run.progress.result_notes) == (mode == "never")
+    assert (run.progress.outcome, "pw3 still needs a reboot" in run.progress.result_notes) == ("done", mode == "never")
+
+
+@pytest.mark.parametrize("reboots_first", [False, True], ids=["no reboot", "a reboot before the patch"])
+async def test_a_due_reboot_that_the_operator_has_not_done_is_not_done(
+    tmp_path: Path, hosts: SimulatedHosts, reboots_first: bool
+) -> None:
+    hosts.reboot_reason = "glibc"
+    async with open_site(tmp_path) as session:
+        run, _ = await followed(await confirm_once(session, Rebooter() if reboots_first else Says(), only="pw3"))
+    assert (run.progress.outcome, run.progress.result_reasons) == ("incomplete", ["pw3 still needs a reboot"])
+    assert list_leftovers() == set()
+
+
+async def test_a_reboot_before_the_retry_of_a_patch_does_not_count(tmp_path: Path, hosts: SimulatedHosts) -> None:
+    def install_glibc(command: Command) -> int:
+        hosts.reboot_reason = "glibc"
+        return 0
+
+    hosts.work = lambda command: 1
+    async with open_site(tmp_path) as session:
+        run, _ = await followed(await confirm_once(session, Says(), command="update", only="pw3"))
+        power_on("pw3")
+        world(CLUSTER).boot_ids |= dict.fromkeys(NODES_BY_MACHINE["pw3"], "by hand")
+        await asyncio.sleep(REBOOT_S)
+        hosts.work = install_glibc
+        resumed, moments = await followed(await RunbookRun.resume(session, Says(), run.progress.id))
+    assert (resumed.progress.outcome, list_leftovers()) == ("done", set()), moments[-1].message
+    assert hosts.log == ["app3: update", "app3: update", "app3: reboot"]
+
+
+@pytest.mark.parametrize(
+    ("failing_reads", "outcome", "sentence"),
+    [
+        ({2}, "done", None),
+        ({2, 3}, "incomplete", "It is unknown which packages of pw3 have changed: no answer"),
+        ({1, 2, 3}, "done", "Not checked: the packages of pw3"),
+    ],
+    ids=["once", "only afterwards", "never"],
+)
+async def test_packages_that_cannot_be_read(
+    tmp_path: Path, hosts: SimulatedHosts, failing_reads: set[int], outcome: str, sentence: str | None
+) -> None:
+    numbers = count(1)
+
+    async def read_packages(node: str) -> frozenset[str]:
+        if next(numbers) in failing_reads:
+            raise Refused("no answer")
+        return frozenset({"bash 5"})
+
+    hosts.read_packages = read_packages
+    async with open_site(tmp_path) as session:
+        run, _ = await followed(await confirm_once(session, Says(), command="update", only="pw3"))
+    said = (*run.progress.result_reasons, *run.progress.result_notes)
+    assert (run.progress.outcome, next((text for text in said if "packages" in text), None)) == (outcome, sentence)
+
+
+async def test_a_patch_without_ssh_is_done_and_says_what_was_not_checked(tmp_path: Path) -> None:
+    async with open_console(tmp_path, "ann", lambda text: text.replace("\nroles", '\nssh = ""\nroles')) as session:
+        run, _ = await followed(await confirm_once(session, Says(), only="app1"))
+    assert run.progress.outcome == "done"
+    assert "Not checked: the packages of app1; whether a reboot is due on app1" in run.progress.result_notes
 
 
 async def test_another_command_is_compared_also_after_a_failure_and_a_resume(
