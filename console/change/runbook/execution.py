@@ -95,7 +95,7 @@ class RunbookRun:
         self._accepted_doubt = ""
         """Why clients may have written, if the operator has chosen to go back anyway."""
         self._keeps_downtime_work = False
-        """The operator has skipped that question instead."""
+        """Whether the operator has skipped that question instead."""
         self._has_kept_work = False
         self._unpaused = asyncio.Event()
         self._unpaused.set()
@@ -140,7 +140,7 @@ class RunbookRun:
         return run
 
     def confirm(self, dry_run: Sequence[DryRunStage]) -> None:
-        """The operator has read this dry run, and has confirmed it as confirmation.py requires."""
+        """Note that the operator has read this dry run, and has confirmed it as confirmation.py requires."""
         self._stage.confirmed_dry_run = dry_run
 
     def begin_tally(self) -> ClientTally:
@@ -360,7 +360,7 @@ class RunbookRun:
                 yield event
 
     async def _wait_for_application(self, server: str) -> AsyncIterator[RunbookEvent]:
-        """Give it the time that a restart would. If it stays down, the stage after this wait reports that."""
+        """Wait for a server's health as long as a restart would. If it stays down, the next stage reports that."""
         proof = ServerHealthy(server)
 
         async def is_healthy() -> bool:
@@ -375,7 +375,7 @@ class RunbookRun:
             )
 
     async def _roll_back_work(self, key: str, task: StageTask) -> AsyncIterator[RunbookEvent]:
-        """Ask for it only if no client has used the result of that stage, or if the operator accepts a doubt."""
+        """Roll back the work of a stage, if no client has used its result, or if the operator accepts a doubt."""
         context = self._context
         progress = self.progress
         snapshot, _ = await run_together(context.read_states(), context.session.team.refresh())
@@ -450,7 +450,10 @@ class RunbookRun:
         return tuple(takewhile(lambda ended: ended == key or ended not in changing, later))
 
     async def _list_tasks(self, key: str, stage: StageTable) -> list[StageTask]:
-        """Raises RunStopped if the targets of an `each` are unknown or missing, so that none is left out silently."""
+        """Return the tasks of a stage, one for each stage and target of an `each`.
+
+        Raises RunStopped if those targets are unknown or missing, so that none is left out silently.
+        """
         values = self.progress.parameter_values
         if not stage.each:
             return [StageTask(key=key, stage=stage, values=values)]
@@ -549,7 +552,7 @@ class RunbookRun:
 
 
 def _check_resumable(progress: RunbookProgress, session: RunbookSession, cluster: str) -> None:
-    """Raises PlanError or RunTakenOver unless this console may resume the run."""
+    """Raise PlanError or RunTakenOver unless this console may resume the run."""
     if progress.cluster != cluster:
         raise PlanError(f"{progress.summary}. It cannot be resumed on {cluster}: select its cluster")
     if work := session.team.find_run_of_others(progress.id):

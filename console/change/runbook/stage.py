@@ -105,7 +105,7 @@ POLL_INTERVAL_S = 0.5
 RECOVERY_TIMEOUT_S = 10.0
 """Time to wait for a recovery before the operator is asked."""
 MAX_PLAN_ATTEMPTS = 3
-"""For a plan that is out of date when its run checks it, because the cluster has just changed."""
+"""How often a plan is made if it is out of date when its run checks it, because the cluster has just changed."""
 
 
 class StageRunner:
@@ -118,9 +118,9 @@ class StageRunner:
         self.current_run: Run | None = None
         self.completed_plans: list[Plan] = []
         self.cancelled = False
-        """The operator has stopped the run: do not wait any more."""
+        """Whether the operator has stopped the run, so that nothing is waited for any more."""
         self.state_accepted = False
-        """The operator accepts the present state, once."""
+        """Whether the operator accepts the present state, once."""
         self.confirmed_dry_run: Sequence[DryRunStage] = ()
         self.read_ahead = ReadAhead(context.session)
         self.trials = ServerTrials(context)
@@ -210,7 +210,7 @@ class StageRunner:
             raise
 
     async def _check_copies(self, task: StageTask) -> str | None:
-        """Before the first stage of a target: why it needs none of them (deployment.py). Raises StageError."""
+        """Return why a target needs none of its stages, before its first one (deployment.py). Raises StageError."""
         progress = self._progress
         session = self._session
         copies = list_early_copies(progress.runbook, task)
@@ -225,7 +225,10 @@ class StageRunner:
 
     @cached_property
     def _unloaded_files(self) -> set[Place] | None:
-        """Read once, because several targets can use the same file. Raises JournalError."""
+        """The files that may be in place without being loaded. Raises JournalError.
+
+        They are read once, because several targets can use the same file.
+        """
         return read_unloaded_files(self._context.journal, self._session.team, self._session.snapshot)
 
     async def _omit_target(self, task: StageTask, reason: str) -> AsyncIterator[RunbookEvent]:
@@ -254,7 +257,7 @@ class StageRunner:
                 await self._session.close_run(run.run_id, "its runbook compares the file again")
 
     async def _check_trials(self, task: StageTask) -> None:
-        """Raises StageError if a server on trial has failed, or has not served before a stage that may take a node out.
+        """Raise StageError if a server on trial has failed, or has not served before a stage that may take a node out.
 
         A rollback, a return and a repair of the replica set are never held back, because each may be the cure.
         """
@@ -293,7 +296,7 @@ class StageRunner:
 
     @contextmanager
     def wait_for_person(self) -> Iterator[None]:
-        """During this block, the run sends no change of its own."""
+        """Mark this block as a wait for a person, during which the run sends no change of its own."""
         self.is_waiting_for_person = True
         try:
             yield
@@ -338,7 +341,10 @@ class StageRunner:
         return [problem] if problem else []
 
     async def _read_before(self, task: StageTask) -> Snapshot:
-        """A check, a plan and an answer each have a full read of their own; `unless` has only this one."""
+        """Read as much of the cluster as the beginning of this stage needs.
+
+        A check, a plan and an answer each have a full read of their own; `unless` has only this one.
+        """
         if task.stage.unless:
             return await self._context.read_cluster()
         is_condition = bool(task.stage.check or task.stage.wait)
@@ -560,7 +566,10 @@ class StageRunner:
         )
 
     async def _answer_plan(self, question: StageQuestion) -> Answer:
-        """From the confirmed dry run, or else from the operator. Raises RunStopped or RollbackRequested."""
+        """Return the answer from the confirmed dry run, or else the operator's.
+
+        Raises RunStopped or RollbackRequested.
+        """
         if not self.cancelled and is_covered(self.confirmed_dry_run, question):
             confirmation = Confirmation(self._progress.reason, self._session.snapshot.cluster, skip_cooldown=True)
             return Answer(choice=CONTINUE_CHOICE, confirmation=confirmation, is_given_in_advance=True)
@@ -591,18 +600,21 @@ class StageRunner:
         return [run for key, run in runs if key == task.key and target in ("", run.target)]
 
     def list_unfinished_commands(self) -> list[tuple[str, RunState]]:
-        """Those that may still run, with the keys of their stages. Raises JournalError."""
+        """Return the commands that may still run, with the keys of their stages. Raises JournalError."""
         runs = list_command_runs(self._progress, read_change_records(self._context.journal, self._progress))
         return [(key, run) for key, run in runs if not run.outcome.is_final]
 
     async def close_commands(self, reason: str) -> None:
-        """Stop following them, so that their runs do not block the later stages. Raises JournalError."""
+        """Close the runs of unfinished commands, so that they do not block the later stages. Raises JournalError."""
         for _, run in self.list_unfinished_commands():
             await self._session.close_run(run.run_id, reason)
             self._reported_run_ids.add(run.run_id)
 
     async def _follow_command(self, task: StageTask, target: str, run_id: str) -> AsyncIterator[RunbookEvent]:
-        """Learn its result from its machine. That sends nothing, so nobody is asked. Raises StageError."""
+        """Learn the result of an earlier command from its machine. Raises StageError.
+
+        That sends nothing, so nobody is asked.
+        """
         try:
             plan = await self._session.read_recovery_plan(run_id, roll_back=False)
         except PlanError as error:
@@ -623,7 +635,10 @@ class StageRunner:
             yield event
 
     async def _prepare_downtime(self, task: StageTask) -> None:
-        """Raises StageError without the consent. Before a return, read the files: they have just been replaced."""
+        """Prepare a stage of a downtime. Raises StageError without the consent.
+
+        Before a return, the files are read, because they have just been replaced.
+        """
         if not task.stage.downtime:
             return
         if find_action(task.stage.action).effect.returns_to_service:
@@ -632,7 +647,7 @@ class StageRunner:
             raise StageError("the downtime has not been confirmed: roll this run back, and start it again")
 
     def _confirm_unasked(self, task: StageTask, plan: Plan) -> Confirmation | None:
-        """None if the operator must be asked."""
+        """Return a confirmation if the plan needs no question; None if the operator must be asked."""
         if _only_ends_own_hold(plan, self._session.snapshot):
             return Confirmation(self._progress.reason, plan.text_to_type, plan_hash=plan.hash)
         may_use_consent = self._has_typed_consent and task.stage.downtime and not task.stage.approval
@@ -641,7 +656,10 @@ class StageRunner:
         return None
 
     async def _check_certificate_before_return(self, plan: Plan, undo_id: str) -> None:
-        """Raises StageError. The stage that tests it may have been skipped, and a rollback has none."""
+        """Raise StageError if a node is about to return with a new certificate that clients reject.
+
+        The stage that tests it may have been skipped, and a rollback has none.
+        """
         old_fingerprint = self._progress.old_fingerprints.get(plan.target)
         if old_fingerprint is None or undo_id or not plan.effect.returns_to_service:
             return
@@ -652,7 +670,10 @@ class StageRunner:
             raise StageError(check.describe())
 
     def _warn_of_missing_lease(self, plan: Plan, resume_id: str) -> str:
-        """After a second fault, there may be no lease until this very node has returned, or is removed."""
+        """Return the warning that a plan which may restore writes runs without the lease; empty if it does not.
+
+        After a second fault, there may be no lease until this very node has returned, or is removed.
+        """
         snapshot = self._session.snapshot
         may_cure = plan.effect.returns_to_service or find_action(plan.action).is_repair(snapshot)
         if not may_cure or measure_quorum(snapshot.replica_set).can_write:
@@ -724,7 +745,10 @@ class StageRunner:
         return task.list_action_targets(self._session.snapshot)
 
     async def _read_and_plan(self, task: StageTask, target: str, undo_id: str) -> tuple[Plan, str]:
-        """Like `_make_plan`, on new data. A check that fails on data that was read ahead may pass by now."""
+        """Return what `_make_plan` does, on new data.
+
+        A check that fails on data that was read ahead may pass by now.
+        """
         if self.read_ahead.take(task, target):
             plan, resume_id = await self._make_plan(task, target, undo_id)
             if plan.steps and all(check.ok for check in plan.checks):  # only a run checks its plan again
@@ -768,7 +792,10 @@ class StageRunner:
 
 
 def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
-    """A reboot or a reload has already done the work, so there is no change to confirm or approve."""
+    """Whether the plan only records that its node is back in service.
+
+    A reboot or a reload has already done the work, so there is no change to confirm or approve.
+    """
     only_waits = all(step.op.is_wait for step in plan.steps)
     return (
         plan.effect.returns_to_service
