@@ -14,6 +14,8 @@ from .clock import HostClock, LocalTime
 from .jobs import JOB_TIMEOUT_S, Job, JobOutput, run_job
 
 CACHE_TTL_S = 60.0
+CLOCK_TTL_S = 1.0
+"""Listing the logs and reading them follow each other, and need the clock only once."""
 PROGRAM_FOLDERS = ("/usr/bin", "/bin", "/usr/local/bin", "/snap/bin")
 ROLES_FIX = "`watchkeeper config roles` prints what is needed"
 
@@ -43,6 +45,7 @@ class LogHost:
         self.clock = HostClock()
         self._rules = SudoRules()
         self._rules_read_s = -math.inf
+        self._clock_read_s = -math.inf
 
     async def run(self, jobs: Sequence[Job]) -> list[JobOutput]:
         """Run the jobs side by side, and return their outputs.
@@ -63,6 +66,8 @@ class LogHost:
         return self._rules
 
     async def _read_clock(self) -> None:
+        if time.monotonic() - self._clock_read_s < CLOCK_TTL_S:
+            return
         sent_s = time.time()
         try:
             host_time = await self.commands.read_fact(LocalTime())
@@ -71,3 +76,4 @@ class LogHost:
                 raise
             raise ReadError(f"{self.commands.host_label}: {problem}") from None
         self.clock.measure(host_time, sent_s, time.time())
+        self._clock_read_s = time.monotonic()

@@ -73,6 +73,9 @@ class EvidenceGatherer:
         self._resolved: ResolvedHosts = {}
         self._clues: dict[str, KeptClues] = {}
         self._durations: dict[str, timedelta] = {}
+        self._quiet_nodes: set[str] = set()
+        """Their logs had no new error, and miss a turn unless the findings change. A read starts many processes."""
+        self._finding_keys: set[tuple[str, str]] = set()
         self._selected_for: object = None
         """The causes and scopes of `evidence`; None if a node has answered since."""
 
@@ -85,6 +88,9 @@ class EvidenceGatherer:
         faults = {
             cause: note_failures(self._follow_fault(cause, snapshot, is_time_known), snapshot) for cause in causes
         }
+        if (keys := {finding.key for finding in snapshot.findings}) != self._finding_keys:
+            self._finding_keys = keys
+            self._quiet_nodes.clear()
         self._faults |= {cause.key: fault for cause, fault in faults.items()}
         self._forget_other_nodes()
         faults = {cause: fault for cause, fault in faults.items() if _is_worth_reading(fault)}
@@ -154,6 +160,7 @@ class EvidenceGatherer:
             self._reads.pop(node).cancel()
             del self._reports[node], self._asked_at[node], self._clues[node]
             self._durations.pop(node, None)
+            self._quiet_nodes.discard(node)
 
     def _start_due_reads(self, fault: Fault, snapshot: Snapshot) -> None:
         interval = min(MAX_READ_INTERVAL, max(MIN_READ_INTERVAL, (fault.now - fault.noticed_at) / READS_PER_AGE))
@@ -172,6 +179,10 @@ class EvidenceGatherer:
         secrets = self._source.secrets
 
         async def ask_for_logs() -> None:
+            if node in self._quiet_nodes:
+                self._quiet_nodes.remove(node)
+                return
+            is_first_read = report.logs_read_at is None
             logs = await read_node_logs(
                 plugins,
                 node,
@@ -182,6 +193,8 @@ class EvidenceGatherer:
                 neighbours=list_neighbours(snapshot.nodes, node),
             )
             report.add_logs(logs, snapshot.at)
+            if not (is_first_read or any(log.entries or log.problem for log in logs)):
+                self._quiet_nodes.add(node)
             self._note_answer()
 
         async def ask_for_clues() -> None:

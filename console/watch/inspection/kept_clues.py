@@ -1,7 +1,7 @@
 """Reads the clues of a node less often while a fault stays the same, because each read starts dozens of processes.
 
-They are read again when the findings or the stamp of the host have changed. Otherwise the pause is as long as the
-clues have been the same, at most MAX_PAUSE_S. Example: after reads at 0 and 4 s, the next are at 8, 16 and 32 s.
+They are read again when the findings or the stamp of the host have changed. Otherwise the pause is twice as long as
+the clues have been the same, at most MAX_PAUSE_S. Example: after reads at 0 and 4 s, the next are at 12 and 36 s.
 """
 
 import time
@@ -14,6 +14,7 @@ from console.watch.inspection.clues import read_clues
 from console.watch.inspection.stamps import read_stamps
 from console.watch.instances.plugin_instances import PluginInstances
 
+PAUSE_FACTOR = 2
 MAX_PAUSE_S = 40.0
 
 
@@ -43,7 +44,7 @@ class KeptClues:
             self._changed_s = began_s
         self._clues = clues
         self._causes = causes
-        self._due_s = began_s + min(MAX_PAUSE_S, began_s - self._changed_s)
+        self._due_s = began_s + min(MAX_PAUSE_S, PAUSE_FACTOR * (began_s - self._changed_s))
         return clues
 
     async def _read_stamps(self) -> tuple[str, ...]:

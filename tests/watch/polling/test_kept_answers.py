@@ -103,7 +103,7 @@ async def test_equal_clues_are_read_less_often_until_the_host_changes(session: S
         await clues.read(snapshot, ())
         await asyncio.sleep(4)
     count = hosts.read_count
-    assert 3 < count <= 5
+    assert count == 4
     for stamp in ("restarted", "edited"):
         hosts.stamp = stamp
         await clues.read(snapshot, ())
