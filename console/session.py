@@ -37,14 +37,10 @@ from console.change.planning.host_checks import list_questions
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
 from console.change.planning.stored_plan_update import adapt_stored_plan
-from console.change.repair.advisor import RepairAdvisor
 from console.change.reports.aftercare import Baseline, PostChangeReport, compare_with_baseline, is_change_to_blame
 from console.change.reports.lasting_changes import read_lasting_changes
 from console.change.reports.reversals import ReversalStack
 from console.change.review.required_confirmation import RequiredConfirmation, find_required_confirmation
-from console.change.runbook import Runbook
-from console.change.runbook.held_servers import read_holding_plans
-from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 from console.change.sharing.sharing import RunSharing
 from console.change.values.action import DOWNTIME_PARAMETER, Action, ParameterValue, ReverseAction
 from console.change.values.plan import Plan, PlanError
@@ -54,15 +50,20 @@ from console.cluster.snapshot.activity import Activity, Effect
 from console.config.clusterfile import ClusterFile
 from console.config.node_names import AmbiguousNameError, complete_node_name
 from console.watch.connections.row import ConnectionTestResult
+from console.watch.head_start import HeadStart
 from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.sudo_password import HostQuestion
 from console.watch.monitor import Monitor, create_plugins, start_polling
 from console.watch.polling.polling import Poller
 from console.watch.recording.location import find_recording_path
 lazy from console.change.file_update import FileUpdate, draft_file_update, save_file_update
+lazy from console.change.repair.advisor import RepairAdvisor
+lazy from console.change.runbook import Runbook
 lazy from console.change.runbook.deployment import Place, read_unloaded_files
 lazy from console.change.runbook.dry_run import DryRunStage, dry_run, list_tasks
 lazy from console.change.runbook.dry_run_reads import inspect_and_predict
+lazy from console.change.runbook.held_servers import read_holding_plans
+lazy from console.change.runbook.progress import RunbookProgress, list_runbook_runs
 lazy from console.watch.connections.run import run_connection_test
 
 SHUTDOWN_REASON = "the end of the console"
@@ -109,14 +110,22 @@ class Session(Monitor):
     @staticmethod
     @asynccontextmanager
     async def open(
-        file: ClusterFile, state_dir: Path, *, read_only: bool = False, once: bool = False, record: bool = False
+        file: ClusterFile,
+        state_dir: Path,
+        *,
+        read_only: bool = False,
+        once: bool = False,
+        record: bool = False,
+        head_start: HeadStart | None = None,
     ) -> AsyncIterator[Session]:
         """Open a session like `Monitor.open`. Without a writable journal, the session is read-only."""
-        plugins = await create_plugins(file)
+        plugins = head_start.plugins if head_start else await create_plugins(file)
         async with (
             open_journal(file, state_dir, read_only=read_only) as (journal, problem),
             start_polling(file, plugins, once=once) as poller,
         ):
+            if head_start:
+                poller.begin_rates(head_start.views, head_start.read_s)
             session = Session(file, poller.plugins, poller, journal, problem, state_dir)
             async with session.keep_open(once=once, record=record):
                 yield session
@@ -321,7 +330,7 @@ class Session(Monitor):
         if questions:
             poller.record_planning(target, extras, was_read=True)
         further = [question for question in questions if question not in own]
-        await poller.inspect_and_refresh(*further, nodes=(target,), extras=extras, is_refreshed=True)
+        await poller.read_side_by_side(*further, nodes=(target,), extras=extras, is_refreshed=True)
         return await self._begin_following()
 
     def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan:
@@ -625,6 +634,8 @@ class Session(Monitor):
         """The parts of this session that a run uses. Raises JournalError if changes are not possible."""
         if self.journal is None:
             raise JournalError(f"changes are not possible: {self.journal_problem}")
+        journal = self.journal
+        runbook = self.running_runbook
         return LiveCluster(
             plugins=self.plugins,
             poller=self.poller,
@@ -634,7 +645,7 @@ class Session(Monitor):
             safety_settings=self.file.table.safety,
             sharing=self.sharing,
             secrets=tuple(self.secrets),
-            read_holding_plans=partial(read_holding_plans, self.journal, self.running_runbook),
+            read_holding_plans=lambda: read_holding_plans(journal, runbook),  # a partial would import the runbooks
             lock_queue=self._lock_queue,
         )
 

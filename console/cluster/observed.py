@@ -5,6 +5,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from console.base.values.freshness import NOT_READ_YET_REASON
+from console.base.values.identity_cache import cache_by_identity
 from console.base.values.immutable import Immutable
 from console.base.values.reason import Reason, ReasonCode, classify
 from console.cluster.identity.nodes import NodeIndex
@@ -150,4 +151,10 @@ def assess_health(
 
 def node_at(layout: Layout, address: str, role: str) -> NodeLine | None:
     """The one node of a role at an address; None where there is none, or it could be several."""
-    return NodeIndex(layout.role(role)).find_by_address(address)
+    return _index_role(layout.nodes, role).find_by_address(address)
+
+
+@cache_by_identity
+def _index_role(nodes: tuple[NodeLine, ...], role: str) -> NodeIndex:
+    """Return the index of one role. A plugin asks it for each server of each backend, at each read."""
+    return NodeIndex(node for node in nodes if role in node.roles)

@@ -130,7 +130,7 @@ async def _open_session(
         start_polling(file, plugins) as poller,
     ):
         await show_first_read(poller)
-        await asyncio.to_thread(_import_modules, "console.session")
+        await asyncio.to_thread(_import_modules, "console.session", "console.change.repair.advisor")
         async with Session(file, poller.plugins, poller, journal, problem, state_dir).keep_open(record=True) as session:
             yield session
 

@@ -12,7 +12,6 @@ from console import api
 from plugins._shared.host.certificates import CertificateReader
 from plugins._shared.host.local import LocalShell
 from plugins.haproxy.config_file import DEFAULT_CHECKER, ConfigurationFile
-from plugins.haproxy.dynamic_servers import make_backend
 from plugins.haproxy.stop_detection import ConnectFailureDiagnoser
 
 from . import answers
@@ -26,11 +25,12 @@ from .discovery import ConfigReader
 from .grant import add_script_step
 from .loaded_files import NextStart
 from .master_process import MasterProcess
+from .pool_reader import PoolReader
 from .proxies import ProxyConfig
 from .raw import fetch_documents
 from .runtime import CommandNotSentError, NoAnswerError, RuntimeApi
 from .sections import SourceFile, list_variable_names, parse_files
-from .servers import add_free_slots, list_disabled_at_start, parse_pool_members
+from .servers import list_disabled_at_start
 from .sockets import make_socket_permission
 from .state_access import StateFileAccess
 from .state_file import StateFiles
@@ -61,6 +61,9 @@ READ_ONLY_REASON = api.Reason(
 
 class HAProxy(ServerCommands):
     """One HAProxy process, controlled through its stats socket."""
+
+    has_own_counters = True
+    """One read has its totals, so a command may take that before it has loaded the rest (watch/head_start.py)."""
 
     class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         """One `[[balancers]]` table."""
@@ -97,6 +100,7 @@ class HAProxy(ServerCommands):
         self.shell_name = self._runtime.shell_name
         self._level: tuple[int, bool] | None = None
         self._config: Mapping[str, ProxyConfig] = {}
+        self._pool_reader = PoolReader(context.name)
         self._is_silent = False
         self._config_problem = ""
         self._config_due_s = float("-inf")
@@ -138,13 +142,14 @@ class HAProxy(ServerCommands):
             writable = self._level[1] if self._level else None
             self._version = process.version
             await self._refresh_config()
-            servers = parse_pool_members(self._name, rows, states, self._config, process.version)
+            servers = self._pool_reader.read_servers(rows, states, self._config, process.version)
             self._servers = {(server.backend, server.server): server for server in servers}
-            present = tuple(dict.fromkeys(server.backend for server in servers))
-            self._pools = {name: make_backend(name, rows, self._config, process.version) for name in present}
+            self._pools = {name: pool.backend for name, pool in self._pool_reader.pools.items()}
+            present = tuple(self._pools)
             managed = tuple(self._settings.backends) or present
-            found = tuple(name for name in managed if name in present)
-            pools = tuple(add_free_slots(self._pools[name], states, servers) for name in found)
+            found = tuple(name for name in managed if name in self._pools)
+            missing = [name for name in managed if name not in self._pools]
+            managed_pools = [self._pool_reader.pools[name] for name in found]
             facts = read_balancer_traffic(rows, managed, self._config, process.free_connections)
             running = RunningProcess(
                 pid=process.process_id, version=process.version, servers=servers, states=states, managed_backends=found
@@ -155,7 +160,7 @@ class HAProxy(ServerCommands):
             return api.BalancerView(
                 balancer=self._name,
                 health=api.Health.UP,
-                reason=_describe_missing([name for name in managed if name not in present], present),
+                reason=_describe_missing(missing, present),
                 version=process.version,
                 uptime_s=process.uptime_s,
                 process_id=process.process_id,
@@ -164,13 +169,13 @@ class HAProxy(ServerCommands):
                 facts=replace(facts, config_problem=self._config_problem),
                 endpoint=self._settings.socket,
                 backends=found,
-                pools=tuple(self._add_files(pool, states) for pool in pools),
+                pools=tuple(self._add_files(pool.backend_with_slots, pool.states) for pool in managed_pools),
                 servers=servers,
             )
         except CommandNotSentError as problem:
             cause = await self._stop_detector.explain_failure(problem)
             reason = str(cause)
-            pools = ()
+            pools: tuple[api.Backend, ...] = ()
             if cause.health is api.Health.DOWN:
                 await self._refresh_files()
                 reason = f"{reason}; {hint}" if (hint := self._state_files.explain_failed_start()) else reason

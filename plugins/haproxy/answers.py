@@ -3,6 +3,7 @@
 import csv
 import io
 from collections.abc import Mapping
+from functools import lru_cache
 
 from console.api import Immutable, parse_digits
 
@@ -21,6 +22,8 @@ CHECK_ENABLED_BIT = 0x04
 """Bits of srv_check_state and srv_agent_state: the check is configured and enabled."""
 FIRST_CHECK_RESULT = 3
 """Lower values of `srv_check_status` mean that no check has ended yet."""
+NUMBER_CACHE_SIZE = 1024
+"""Most numbers of an answer are the same for many servers."""
 
 
 class ParseError(Exception):
@@ -72,8 +75,11 @@ def split_responses(text: str, count: int) -> list[str]:
 def get_int(row: StatsRow, column: str) -> int | None:
     """The number in a column; None if it is empty or missing. Raises ParseError."""
     text = row.get(column, "")
-    if not text:
-        return None
+    return _parse_number(column, text) if text else None
+
+
+@lru_cache(maxsize=NUMBER_CACHE_SIZE)
+def _parse_number(column: str, text: str) -> int:
     value = parse_digits(text.removeprefix("-"))
     if value is None:
         raise ParseError(f"{column} is {_shorten(text)!r}, not a number")

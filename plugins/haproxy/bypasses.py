@@ -26,8 +26,9 @@ def select_managed_entries(
     entries: Sequence[PoolMember], rows: Sequence[StatsRow], config: Mapping[str, ProxyConfig], managed: Collection[str]
 ) -> tuple[PoolMember, ...]:
     """The entries of the managed backends, each with its bypasses and side effects. Raises ParseError."""
-    routing = _Routing(entries, rows, config, managed)
-    return tuple(routing.annotate(entry) for entry in entries if entry.backend in managed)
+    names = set(managed)
+    routing = _Routing(entries, rows, config, names)
+    return tuple(routing.annotate(entry) for entry in entries if entry.backend in names)
 
 
 class _Routing:

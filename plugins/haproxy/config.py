@@ -111,13 +111,23 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, ProxyConfig]:
         elif is_proxy:
             for sections in sections_by_keyword[words[0]]:
                 sections[name] = section
+    frontends_by_backend = _index_frontends(frontends, backends)
     for name, backend in backends.items():
         backend.healthchecks = healthchecks
-        backend.frontends = frozenset(key for key, frontend in frontends.items() if frontend.can_route_to(name))
+        backend.frontends = frozenset(frontends_by_backend[name])
         backend.state_file = _find_state_file(name, backend, state_paths)
         backend.has_zero_warning = has_zero_warning
         backend.reload_limit = reload_limit
     return backends
+
+
+def _index_frontends(frontends: Mapping[str, ProxyConfig], backends: Mapping[str, ProxyConfig]) -> dict[str, list[str]]:
+    """Return the names of the frontends that can use each backend."""
+    names: dict[str, list[str]] = {backend: [] for backend in backends}
+    for name, frontend in frontends.items():
+        for target in frontend.select_targets(backends):
+            names[target].append(name)
+    return names
 
 
 def _begin_section(header: Line, defaults: ProxyConfig, named_defaults: Mapping[str, ProxyConfig]) -> ProxyConfig:

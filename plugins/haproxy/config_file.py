@@ -82,8 +82,8 @@ class ConfigurationFile:
                 if waits_for_check:
                     deadline_s = CHECK_TIMEOUT_S
                     limit.reschedule(asyncio.get_running_loop().time() + deadline_s)
+                self._lines = self._parse_lines(configuration)
                 self._configuration = configuration
-                self._lines = parse_server_lines(configuration.files, configuration.process)
                 self._refusal, self._refusal_by_backend = await self._find_write_problems(configuration, self._lines)
         except Refused as refusal:
             self._refusal = str(refusal)
@@ -107,7 +107,7 @@ class ConfigurationFile:
             self._accepted = None, 0.0
             before = await self._read_configuration()
             after = replace(before, files=tuple(apply_changes(before.files, changes, before.process)))
-            lines = parse_server_lines(before.files, before.process)
+            lines = self._parse_lines(before)
             owners = (self._find_owner(before, lines[change.backend]) for change in changes)
             if after != before and (refusal := next(filter(None, owners), None)):
                 raise Refused(refusal)
@@ -157,6 +157,11 @@ class ConfigurationFile:
         unread = (name for name, is_disabled in (disabled_at_start or {}).items() if is_disabled or self._commands)
         uneditable = tuple(UneditableLine(server=name, reason=refusal) for name in unread)
         return replace(backend, refuses_lines=refusal, uneditable=uneditable)
+
+    def _parse_lines(self, configuration: Configuration) -> Mapping[str, BackendServerLines]:
+        if self._lines and configuration == self._configuration:
+            return self._lines
+        return parse_server_lines(configuration.files, configuration.process)
 
     def _find_path(self, backend: str) -> str:
         return self._lines[backend].header.path if backend in self._lines else self._configuration.paths[0]

@@ -1,7 +1,7 @@
 """One section of haproxy.cfg, with the settings that the Runtime API does not report."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import msgspec
 
@@ -130,10 +130,11 @@ class ProxyConfig(msgspec.Struct):
         match_types = (parse_expect_rule(rule[2:])[1] for rule in self.check_rules if rule[1:2] == ("expect",))
         return not BODY_MATCH_TYPES.isdisjoint(match_types)
 
-    def can_route_to(self, backend: str) -> bool:
-        """Whether this frontend can use a backend; a name with `%[…]` is computed, and may be any."""
-        used = any(name == backend or "%[" in name for name in self.use_backend_targets)
-        return used or self.default_backend == backend
+    def select_targets(self, backends: Collection[str]) -> set[str]:
+        """The backends that this frontend can use; a name with `%[…]` is computed, and may be any."""
+        if any("%[" in name for name in self.use_backend_targets):
+            return set(backends)
+        return {name for name in (*self.use_backend_targets, self.default_backend) if name in backends}
 
     def get_effective_server_options(self, server: str) -> tuple[str, ...]:
         """All parameters that apply to a server; own ones are last."""

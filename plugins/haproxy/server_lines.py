@@ -58,8 +58,13 @@ def apply_changes(
 ) -> list[SourceFile]:
     """The files with all changes. Raises Refused if a line matches neither its old nor its new text."""
     changed = list(files)
+    unchanged: dict[str, ProxyConfig] = {}
     for change in changes:
-        backend = parse_backends(parse_files(changed, process)).get(change.backend)
+        if change.backend not in unchanged:
+            unchanged = parse_backends(parse_files(changed, process))
+        backend = unchanged.pop(change.backend, None)
+        if change.before is None or change.after is None:  # the lines after it get other numbers
+            unchanged = {}
         if backend is None:
             raise Refused(f"no backend {change.backend} in the configuration")
         path = backend.lines[0].path
@@ -69,6 +74,8 @@ def apply_changes(
 
 def escape_line(line: str) -> str:
     """A line as snapshots and plans keep it: printable, and so that `unescape_line` gives every character back."""
+    if line.isascii() and line.isprintable():
+        return line
     return "".join(map(_escape_character, line))
 
 

@@ -1,8 +1,8 @@
 """Converts the rows of `show stat` and `show servers state`, joined by name, to servers."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Set
 from enum import IntFlag
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from msgspec.structs import replace
 
@@ -78,21 +78,15 @@ def parse_pool_members(
             **parse_status(status, flags, check, row.get("tracked", "")),
             is_slot=is_template and state is not None and bool(state.hostname or flags & AdminFlag.UNRESOLVED),
             unpublished=backend in unpublished,
-            check_says=_describe_check(row),
             # The configured weight, because slow start lowers the effective one.
             weight=get_int(row, "uweight" if row.get("uweight") else "weight") or 0,
-            sessions=get_int(row, "scur"),
-            queue=get_int(row, "qcur") or 0,
             address=format_address(row, state, facts.addresses.get(server, "") if facts else ""),
             host_name=state.hostname if state else "",
             sticky=by_cookie or bool(facts and facts.has_stick_table),
-            long_connections=name_long_connections(row, has_open_upgrades=backend in upgraded),
             slow_start_s=facts.get_time_s(server, "slowstart") if facts else None,
-            is_starting_slowly=bool(row.get("throttle")),
             checked=checked,
             check_reads_body=check_config.is_body_checked_for_server(check_server) if check_config else None,
             limit=get_int(row, "slim"),
-            **read_counters(row),
             dynamic=server not in facts.options_by_server if facts else None,
             written_weight=facts.get_configured_weight(server) if facts else None,
             options=format_options(row, facts, templates[backend], version),
@@ -105,12 +99,25 @@ def parse_pool_members(
             position=position,
             agent=agent,
             agent_interval_s=0.0 if agent is None else agent_interval_s,
-            changed_s=get_int(row, "lastchg"),
-            failures=(get_int(row, "chkfail") and get_int(row, "chkdown")) or 0,  # maintenance raises only chkdown
-            downtime_s=get_int(row, "downtime") or 0,
+            **read_activity(row, upgraded),
         )
 
     return tuple(make_member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
+
+
+def read_activity(row: StatsRow, upgraded_backends: Set[str]) -> dict[str, Any]:
+    """The fields of a `PoolMember` that change with requests, checks and time. Raises ParseError."""
+    return {
+        "check_says": _describe_check(row),
+        "sessions": get_int(row, "scur"),
+        "queue": get_int(row, "qcur") or 0,
+        "long_connections": name_long_connections(row, has_open_upgrades=row["pxname"] in upgraded_backends),
+        "is_starting_slowly": bool(row.get("throttle")),
+        "changed_s": get_int(row, "lastchg"),
+        "failures": (get_int(row, "chkfail") and get_int(row, "chkdown")) or 0,  # maintenance raises only chkdown
+        "downtime_s": get_int(row, "downtime") or 0,
+        **read_counters(row),
+    }
 
 
 def _explain_needed_line(server: str, facts: ProxyConfig | None, tracker: str | None) -> str:

@@ -7,6 +7,7 @@ is the default since HAProxy 3.3.
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
+from functools import lru_cache
 from typing import TypedDict
 
 from msgspec.structs import replace
@@ -18,6 +19,11 @@ from .proxies import ProxyConfig
 
 RESPONSE_COUNT_COLUMNS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx")
 """The columns that count answers. In `hrsp_other`, frontends and backends count requests that ended without any."""
+COUNTER_COLUMNS = (
+    *RESPONSE_COUNT_COLUMNS, "type", "stot", "bout", "rtime", "wretr", "wredis", "econ", "eresp", "cli_abrt", "srv_abrt"
+)  # fmt: skip
+COUNTERS_CACHE_SIZE = 1024
+"""Those of idle servers stay the same from read to read."""
 CLOSED_FRONTEND_STATUSES = ("STOP", "PAUSED")
 MIN_LIMITED_RATE_SHARE = 0.9
 """From this share on, a rate counts as limited: `rate` is a sliding estimate that stays a little below its limit."""
@@ -36,6 +42,12 @@ class Counters(TypedDict, total=False):
 
 def read_counters(row: StatsRow) -> Counters:
     """Return the counters of a row: of requests in HTTP mode, and of connections in TCP mode. Raises ParseError."""
+    return _add_up_counters(tuple(map(row.get, COUNTER_COLUMNS))).copy()
+
+
+@lru_cache(maxsize=COUNTERS_CACHE_SIZE)
+def _add_up_counters(values: tuple[str | None, ...]) -> Counters:
+    row = {column: value or "" for column, value in zip(COUNTER_COLUMNS, values, strict=True)}
 
     def add(*columns: str) -> int:
         return sum(get_int(row, column) or 0 for column in columns)
@@ -104,31 +116,37 @@ def read_balancer_traffic(
         upgrades[row["pxname"]] += get_int(row, "hrsp_1xx") or 0
         refusals[row["pxname"]] += get_int(row, "hrsp_4xx") or 0
     routes = [_read_backend(backends[name], upgrades[name], refusals[name]) for name in managed if name in backends]
+    targets_by_frontend: dict[str, set[str]] = {}
+    for backend, facts in config.items():
+        for name in facts.frontends:
+            targets_by_frontend.setdefault(name, set()).add(backend)
+    managed_names = set(managed)
     frontends = []
     uncertain = []
     for row in (row for row in rows if row["type"] == FRONTEND_TYPE):
         name = row["pxname"]
-        targets = {backend for backend, facts in config.items() if name in facts.frontends} | ({name} & set(backends))
-        if targets.intersection(managed):
+        targets = targets_by_frontend.get(name, set()) | ({name} if name in backends else set())
+        if targets & managed_names:
             frontends.append(_read_frontend(row, free_connections, shared=bool(targets & unmanaged)))
-        elif not targets and not any(facts.frontends for facts in config.values()):
+        elif not targets and not targets_by_frontend:
             uncertain.append(_read_frontend(row, free_connections, shared=bool(unmanaged)))
     # Without haproxy.cfg, a frontend may belong to another application; that does not matter if none takes clients.
     if not unmanaged or (not frontends and (len(uncertain) == 1 or all(map(_is_blocked, uncertain)))):
         frontends += uncertain
+    aborting = [route for route in routes if route.answers and route.answers.aborts]
     return BalancerFacts(
-        frontends=tuple(_add_aborts(frontend, routes) for frontend in frontends),
+        frontends=tuple(_add_aborts(frontend, aborting) for frontend in frontends),
         backends=tuple(routes),
         reload_limit=next((facts.reload_limit for facts in config.values()), ""),
     )
 
 
-def _add_aborts(frontend: BalancerRoute, backends: Sequence[BalancerRoute]) -> BalancerRoute:
+def _add_aborts(frontend: BalancerRoute, aborting_backends: Sequence[BalancerRoute]) -> BalancerRoute:
     """Return the frontend with the aborts and own refusals of the backends.
 
     A frontend counts a cancelled request as 4xx too, but only backends have the column `cli_abrt`.
     """
-    counted = [backend.answers for backend in backends if backend.answers and backend.answers.aborts]
+    counted = [backend.answers for backend in aborting_backends if backend.answers]
     if not (frontend.answers and counted):
         return frontend
     aborts = sum(answers.aborts for answers in counted)

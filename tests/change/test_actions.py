@@ -14,7 +14,7 @@ from console.base.values.outcome import Outcome
 from console.change.operations.nodes.operations import StartOrStopService
 from console.change.planning.planner import find_reversal, make_plan
 from console.change.planning.prediction import predict_snapshot
-from console.change.planning.registry import ACTIONS, find_action
+from console.change.planning.registry import ACTIONS, LOADER_BY_NAME, WORK_ACTIONS, find_action, load_all_actions
 from console.change.runbook.cluster_state import capture_state
 from console.change.values.action import Action
 from console.change.values.operation import Operation, Wait
@@ -73,7 +73,7 @@ def hide_methods(plugin: object, protocol: type) -> SimpleNamespace:
     return SimpleNamespace(**{name: getattr(plugin, name) for name in names})
 
 
-@pytest.mark.parametrize("action", ACTIONS, ids=lambda action: action.name)
+@pytest.mark.parametrize("action", list(ACTIONS), ids=lambda action: action.name)
 def test_every_action_has_a_case(action: Action) -> None:
     case = load_case(action.name)
     assert case, f"define CASE in tests/change/cases/{action.name.replace('-', '_')}.py"
@@ -203,3 +203,7 @@ def test_a_long_duration_is_written_with_all_its_digits() -> None:
     assert delay.format_value(delay.parse("14d1s")) == "1209601s"
     with pytest.raises(PlanError, match="expected 0 to 31622400,"):
         delay.parse("400d")
+
+
+def test_each_action_is_registered_under_its_name() -> None:
+    assert [action.name for action in load_all_actions()] == [*LOADER_BY_NAME, *WORK_ACTIONS]

@@ -23,6 +23,10 @@ from console.cli.root import root
 from console.cli.command_list import COMMANDS
 assert all(root.get_command(None, name).name == name for name in COMMANDS)
 """
+MAKE_DRAIN_COMMAND = """
+from console.cli.commands.change import run
+assert run.get_command(None, "drain")
+"""
 IMPORT_WITHOUT_COLLECTION = """
 import gc
 from console.cli import GC_THRESHOLD
@@ -73,6 +77,18 @@ def test_a_drain_imports_neither_the_search_for_repairs_nor_the_masking_of_logs(
     assert "console.change.engine.execution" in imports
     assert not imports & {"console.change.repair.search", "console.change.runbook.dry_run", MASKING}
     assert not imports & {"cryptography", "textual"}
+
+
+def test_a_drain_imports_neither_other_actions_nor_runbooks(tmp_path: Path, cluster: str) -> None:
+    imports = list_imports(tmp_path, RUN_COMMAND, "run", "drain", "app2", "--cluster", cluster, "--reason=x", "--yes")
+    others = {"members.add_secondary", "maintenance.resync", "sizes.resize", "pools.add_server"}
+    assert not imports & {"console.change.runbook", *(f"console.change.actions.{name}" for name in others)}
+
+
+def test_the_counters_can_be_read_before_the_engine_is_imported(tmp_path: Path) -> None:
+    imports = list_imports(tmp_path, MAKE_DRAIN_COMMAND)
+    assert "console.watch.head_start" in imports
+    assert not imports & {"console.change.engine", "console.watch.monitor", "rich"}
 
 
 def test_no_command_imports_textual_or_a_vendor_library_before_it_runs(tmp_path: Path) -> None:

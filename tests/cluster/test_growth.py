@@ -1,118 +1,90 @@
-"""The cost of a snapshot grows no faster than the cluster; it is counted in executed lines."""
+"""No cost grows faster than its input, and that of a grade follows what the change touches. Costs are calls."""
 
-import sys
+import cProfile
+import pstats
 from collections.abc import Callable
 
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.events.changes import diff_snapshots
-from console.cluster.layout import Layout, NodeLine
-from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.merging.pool_reads import MAX_SERVERS_METERED_PER_S
-from console.cluster.snapshot import Admin, Health, PoolMember
-from console.cluster.views import BalancerView, HealthView, View
-from tests.cluster.pictures import AT
+from console.base.values.freshness import UNLISTED_REASON
+from console.cluster.fault_tolerance.change import Change
+from console.cluster.fault_tolerance.grade import grade_change
+from console.cluster.fault_tolerance.harm import describe_harm
+from console.cluster.merging.observation_store import assess_snapshot
+from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint
+from console.cluster.site_model.site import Site
+from console.cluster.snapshot import AppServer, Snapshot
+from tests.cluster.pictures import calm, large
 
-TIMES = 4
-SMALL_COUNT = MAX_SERVERS_METERED_PER_S + 1
-"""A smaller pool is measured more often, which would hide the growth."""
-
-
-def entry(balancer: str, number: int, named: str, sessions: int) -> PoolMember:
-    return PoolMember(
-        balancer=balancer,
-        backend="app",
-        server=f"{named}{number}",
-        admin=Admin.READY,
-        check=Health.UP,
-        check_says="",
-        weight=1,
-        sessions=sessions,
-        queue=0,
-        address=f"{named}{number}:80",
-    )
+MAX_GROWTH = 11
+"""For ten times the input."""
 
 
-def servers(count: int, named: str, sessions: int) -> list[View]:
-    """Health checks and two load balancers; every server has this many sessions."""
-    checks = [HealthView(server=f"app{n}", health=Health.UP) for n in range(count)]
-    pools = [
-        BalancerView(
-            balancer=name,
-            health=Health.UP,
-            backends=("app",),
-            servers=tuple(entry(name, number, named, sessions) for number in range(count)),
+def count_calls(work: Callable[[], object], function: str = "") -> int:
+    """All calls, or those of one function."""
+    profile = cProfile.Profile()
+    profile.runcall(work)
+    return sum(counts[1] for (*_, name), counts in pstats.Stats(profile).stats.items() if function in ("", name))
+
+
+def add_backends(count: int, *, has_same_servers: bool = False) -> Snapshot:
+    """Further backends on each load balancer, each with the usual servers, or with three that are no nodes."""
+    snapshot = calm()
+    names = [f"other{number}" for number in range(count)]
+    servers = []
+    others = []
+    for number, server in enumerate(snapshot.app_servers):
+        models = [entry for entry in server.entries if entry.backend == "app"]
+        if has_same_servers:
+            added = (replace(entry, backend=name) for name in names for entry in models)
+            servers.append(replace(server, entries=(*server.entries, *added)))
+            continue
+        servers.append(server)
+        for name in names:
+            host = f"{name}-{number}"
+            entries = tuple(replace(entry, backend=name, server=host, address=f"{host}:80") for entry in models)
+            others.append(AppServer(name=host, address=f"{host}:80", reason=UNLISTED_REASON, entries=entries))
+    balancers = tuple(
+        replace(
+            each,
+            backend_names=(*each.backend_names, *names),
+            pools=(*each.pools, *(replace(each.pools[0], name=name, written=()) for name in names)),
+            facts=replace(
+                each.facts, backends=(*each.facts.backends, *(replace(each.facts.backends[0], name=n) for n in names))
+            ),
         )
-        for name in ("lb1", "lb2")
-    ]
-    return [*checks, *pools]
-
-
-def fail_servers(view: View) -> View:
-    if isinstance(view, BalancerView):
-        return replace(view, servers=tuple(replace(server, check=Health.DOWN) for server in view.servers))
-    return replace(view, health=Health.DOWN)
-
-
-def count_lines(work: Callable[[], object]) -> int:
-    """A count of function calls would miss a search through all nodes, because that is a single call."""
-    count = 0
-
-    def trace(*_: object) -> object:
-        nonlocal count
-        count += 1
-        return trace
-
-    previous = sys.gettrace()
-    sys.settrace(trace)
-    try:
-        work()
-    finally:
-        sys.settrace(previous)
-    return count
-
-
-def measure_cost(before: list[View], after: list[View]) -> int:
-    """The lines for one new observation of everything, a snapshot, and its changes."""
-    nodes = tuple(NodeLine(name=f"app{n}", address=f"app{n}", roles=("app",)) for n in range(len(before)))
-    board = ObservationStore(Layout(cluster="growing", nodes=nodes))
-    for view in before:
-        board.put(view, 1.0)
-    first = board.make_snapshot(1.0, AT)
-
-    def update() -> None:
-        for view in after:
-            board.put(view, 2.0)
-        diff_snapshots(first, board.make_snapshot(2.0, AT))
-
-    return count_lines(update)
-
-
-@pytest.mark.parametrize("named", ["app", "other"])
-def test_the_cost_grows_with_the_number_of_servers(named: str) -> None:
-    small, large = (
-        measure_cost(servers(n, named, 1), servers(n, named, 2)) for n in (SMALL_COUNT, SMALL_COUNT * TIMES)
+        for each in snapshot.balancers
     )
-    assert large < small * TIMES
+    return replace(snapshot, app_servers=(*servers, *others), balancers=balancers)
 
 
-def test_the_cost_grows_with_the_number_of_failed_servers() -> None:
-    clusters = (servers(count, "app", 1) for count in (SMALL_COUNT, SMALL_COUNT * TIMES))
-    small, large = (measure_cost(views, list(map(fail_servers, views))) for views in clusters)
-    assert large < small * TIMES
+def grade_maint(snapshot: Snapshot) -> object:
+    moment = simulate_server_in_maint(snapshot, snapshot.app_servers[1].name)
+    return grade_change(Change(before=snapshot, moments=[moment]))
 
 
-def test_an_observation_without_a_change_costs_less() -> None:
-    count = 2 * MAX_SERVERS_METERED_PER_S  # in a smaller pool, each read evaluates the counters of all entries
-    measure_cost(servers(count, "app", 1), servers(count, "app", 2))  # fills the caches
-    same, other = (measure_cost(servers(count, "app", 1), servers(count, "app", n)) for n in (1, 2))
-    assert same < other
+def grade_stop_of_balancer(snapshot: Snapshot) -> object:
+    return grade_change(Change(before=snapshot, moments=[simulate_node_stopped(snapshot, "lb1")]))
 
 
-@pytest.mark.parametrize("count", [MAX_SERVERS_METERED_PER_S, 2 * MAX_SERVERS_METERED_PER_S])
-def test_an_observation_without_a_change_needs_no_snapshot(count: int) -> None:
-    store = ObservationStore(Layout(cluster="growing"))
-    reads = [(1.0, 1), (2.0, 1), (3.0, 2)]
-    changes = [sum(store.put(view, at_s) for view in servers(count, "app", sessions)) for at_s, sessions in reads]
-    assert changes == [count + 2, 0, 2]
+def add_shared_backends(count: int) -> Snapshot:
+    return add_backends(count, has_same_servers=True)
+
+
+@pytest.mark.parametrize("make_site", [add_backends, add_shared_backends, large])
+@pytest.mark.parametrize("work", [assess_snapshot, grade_maint, grade_stop_of_balancer])
+def test_no_cost_grows_faster_than_the_site(
+    work: Callable[[Snapshot], object], make_site: Callable[[int], Snapshot]
+) -> None:
+    usual = make_site(20)
+    tenfold = make_site(200)
+    assert count_calls(lambda: work(tenfold)) < MAX_GROWTH * count_calls(lambda: work(usual))
+
+
+def test_the_search_for_harm_computes_only_the_pools_that_a_change_affects() -> None:
+    def count_pools(snapshot: Snapshot) -> int:
+        after = Site(simulate_server_in_maint(snapshot, "app2"))
+        return count_calls(lambda: describe_harm(Site(snapshot), after, set()), "_compute_pool")
+
+    assert 0 < count_pools(add_backends(100)) == count_pools(add_backends(0))

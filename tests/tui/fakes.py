@@ -56,8 +56,16 @@ class StillWatch(Poller):
     async def refresh(self, *, background: bool = True, nodes: Collection[str] = (), extras: object = None) -> Snapshot:
         return self.picture
 
-    async def read_rates(self) -> Snapshot:
-        return self.picture
+    def observe(self) -> Snapshot:
+        return self.snapshot()
+
+    async def read_sources(
+        self, *, background: bool = True, nodes: Collection[str] = (), extras: object = None
+    ) -> None:
+        """Reads nothing."""
+
+    async def read_rates(self) -> None:
+        """Reads nothing."""
 
     def pause(self) -> nullcontext[None]:
         return nullcontext()

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from textual.widgets import Input, OptionList
 
 from console.change.planning.data_wait import MAX_WAIT_S
-from console.change.planning.registry import ACTIONS
+from console.change.planning.registry import ACTIONS, LOADER_BY_NAME, find_action
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.tui.screens.dashboard.tables import make_server_table
@@ -110,8 +110,9 @@ async def test_a_row_that_goes_away_leaves_the_menu_usable() -> None:
 
 @pytest.mark.thorough
 async def test_a_long_menu_shows_how_many_actions_follow(monkeypatch: pytest.MonkeyPatch) -> None:
-    actions = [replace(ACTIONS[0], name=f"drain{number}") for number in range(20)]
-    monkeypatch.setattr("console.change.planning.registry.ACTIONS", actions)
+    actions = [replace(find_action("drain"), name=f"drain{number}") for number in range(20)]
+    for action in actions:
+        monkeypatch.setitem(LOADER_BY_NAME, action.name, lambda action=action: action)
     monkeypatch.setattr("console.tui.screens.node.offers.ACTIONS", actions)
     async with opened(StillSession(calm())) as pilot:
         await pilot.resize_terminal(80, 24)
@@ -165,5 +166,5 @@ async def test_the_question_mark_opens_the_help_and_is_no_part_of_a_name() -> No
 
 
 def test_an_action_is_found_by_a_word_of_its_description() -> None:
-    assert [action.name for action in filter_actions(ACTIONS, "workers")] == ["resize"]
-    assert [action.name for action in filter_actions(ACTIONS, "dra")] == ["drain"]
+    assert [action.name for action in filter_actions(list(ACTIONS), "workers")] == ["resize"]
+    assert [action.name for action in filter_actions(list(ACTIONS), "dra")] == ["drain"]

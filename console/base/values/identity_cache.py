@@ -1,8 +1,9 @@
 """Keeps results for values that do not change, such as the parts of a snapshot."""
 
 from collections import OrderedDict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import wraps
+from typing import Protocol
 
 CACHE_SIZE = 4
 """How many results of each function are kept; a plan compares a few snapshots at a time."""
@@ -28,3 +29,16 @@ def cache_by_identity[**FunctionParams, ResultT](
         return result
 
     return wrapper
+
+
+class Named(Protocol):
+    """A value with a name."""
+
+    @property
+    def name(self) -> str: ...
+
+
+@cache_by_identity
+def index_by_name[NamedT: Named](parts: tuple[NamedT, ...]) -> Mapping[str, NamedT]:
+    """The parts by name, for callers that look up each of thousands. Of equal names, the first counts."""
+    return {part.name: part for part in reversed(parts)}

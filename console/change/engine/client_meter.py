@@ -67,14 +67,14 @@ class _ClientMeter:
     def __init__(self, run: Run, poller: Poller) -> None:
         self._run = run
         self._poller = poller
-        self._before = read_service(poller.snapshot())
+        self._before = read_service(poller.observe())
         self._longest_wait_s = 0.0
         self._outage = ""
-        self._writes = _WriteMeter(poller.snapshot())
-        self._slowdown = SlowdownMeter(poller.snapshot(), time.monotonic())
+        self._writes = _WriteMeter(poller.observe())
+        self._slowdown = SlowdownMeter(poller.observe(), time.monotonic())
 
     async def read(self) -> ClientImpact:
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         traffic = snapshot.availability.requests.traffic
         self._outage = self._outage or explain_impossible_service(snapshot)
         impact = replace(compare_readings(self._before, read_service(snapshot)), outage=self._outage)
@@ -91,12 +91,12 @@ class _ClientMeter:
     async def finish(self) -> ClientImpact:
         run = self._run
         proved_s = _get_monotonic_time_s(run.events[-1])
-        await wait_until(lambda: not self._writes.are_failing(self._poller.snapshot()), WRITE_RECOVERY_DELAY_S)
+        await wait_until(lambda: not self._writes.are_failing(self._poller.observe()), WRITE_RECOVERY_DELAY_S)
         impact = await self.read()
         # A short run can end before the totals include any of its requests.
-        if impact.has_traffic or (impact.requests is not None and self._poller.snapshot().load.requests_per_s):
+        if impact.has_traffic or (impact.requests is not None and self._poller.observe().load.requests_per_s):
             end_s = proved_s
-            if run.since_effect and run.since_effect.has_proved_service(self._poller.snapshot()):
+            if run.since_effect and run.since_effect.has_proved_service(self._poller.observe()):
                 end_s = run.since_effect.counted_from_s  # no request has failed since
             if impact.election:  # the successes of busy workers say nothing about the driver of an idle one
                 end_s = max(end_s, _get_monotonic_time_s(_find_election_proof(run)) + ELECTION_ERROR_DELAY_S)

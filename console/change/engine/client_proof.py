@@ -92,7 +92,7 @@ class ClientProof:
 
         It takes some seconds, but only if the counters will have to decide.
         """
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         balancer = snapshot.find_balancer_of_service(plan.target)
         if not (balancer and plan.steps) or any(map(_has_worked, snapshot.probes)):
             return
@@ -155,15 +155,15 @@ class ClientProof:
 
         While the site has clients, wait for some: a resumed run has seen none.
         """
-        timeout_s = RATE_WINDOW_S if self._poller.snapshot().load.requests_per_s else 0.0
+        timeout_s = RATE_WINDOW_S if self._poller.observe().load.requests_per_s else 0.0
         return await wait_until(
-            lambda: server.count_requests(self._poller.snapshot()),
+            lambda: server.count_requests(self._poller.observe()),
             timeout_s,
             holds=lambda traffic: traffic.answered >= MIN_FAILED_REQUESTS,
         )
 
     def _list_probers(self) -> list[Prober]:
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         return [prober for prober in self._poller.plugins.probers if _leads_to_clients(prober, snapshot)]
 
     async def _test(self, prober: Prober, plan: Plan, has_failed_before: bool) -> ClientResult:
@@ -217,7 +217,7 @@ class ClientProof:
         is_closed = any(classify(reply.reason).code is ReasonCode.CONNECTION_REFUSED for reply in failures)
         if is_closed and not any(step.op.moves_virtual_address for step in plan.steps):
             return False
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         requests = snapshot.availability.requests
         are_clients_served = requests.traffic.succeeded_per_s > MIN_CLIENT_REQUESTS_PER_S
         return not any(map(is_conclusive_failure, failures)) and (are_clients_served or is_console_impaired(snapshot))
@@ -227,15 +227,15 @@ class ClientProof:
 
         Errors in the counters are found after each step, by service_guard.py.
         """
-        has_had_clients = not all(_is_standby(each, plan.target) for each in (self.before, self._poller.snapshot()))
+        has_had_clients = not all(_is_standby(each, plan.target) for each in (self.before, self._poller.observe()))
         if has_had_clients and (rate_per_s := self._steady_rate_per_s):
             if await self._wait_for_new_answer(RATE_WINDOW_S):
                 return ClientResult()
-            if _are_all_clients_counted(self._poller.snapshot()):
+            if _are_all_clients_counted(self._poller.observe()):
                 return ClientResult(failure=f"no request arrives any more, after {rate_per_s:.0f} a second before")
-        elif self._guard.has_proved_service(self._poller.snapshot()) or self._count_answers() > self._answer_count:
+        elif self._guard.has_proved_service(self._poller.observe()) or self._count_answers() > self._answer_count:
             return ClientResult()
-        return _make_unmeasured_result(f"no probe, {_explain_missing_answers(self._poller.snapshot())}")
+        return _make_unmeasured_result(f"no probe, {_explain_missing_answers(self._poller.observe())}")
 
     async def _wait_for_new_answer(self, timeout_s: float) -> bool:
         """Wait for a further counted answer, and return whether one came.
@@ -246,7 +246,7 @@ class ClientProof:
         return await wait_until(lambda: self._count_answers() > answer_count, timeout_s)
 
     def _count_answers(self) -> int:
-        return self._poller.snapshot().availability.requests.totals.answered
+        return self._poller.observe().availability.requests.totals.answered
 
     async def _find_standby_fault(self, plan: Plan, has_failed_before: bool) -> str:
         """The fault of a reloaded standby; empty if it has none (rule 6)."""

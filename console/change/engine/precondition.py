@@ -74,7 +74,7 @@ class StepGate:
             return self._judge(judged_steps, snapshot, is_rollback) if judged_steps else ""
 
         def should_stop(_: str) -> bool:
-            is_worse = not is_rollback and self._guard.find_regression(self._cluster.poller.snapshot())
+            is_worse = not is_rollback and self._guard.find_regression(self._cluster.poller.observe())
             return bool(self._run.stopped_by or is_worse)
 
         await self._cluster.poller.inspect(question)
@@ -113,16 +113,16 @@ class StepGate:
     async def _read_for_step(self, number: int, step: Step) -> None:
         """A test that had passed, and now has no result, is repeated once. Then the operator and the journal get it."""
         poller = self._cluster.poller
-        await poller.inspect_and_refresh(*list_step_inspections([step]))
+        await poller.read_side_by_side(*list_step_inspections([step]))
         if self._list_lost_checks(step):
-            await poller.inspect_and_refresh(*list_step_inspections([step]))
+            await poller.read_side_by_side(*list_step_inspections([step]))
         for check in self._list_lost_checks(step):
             await self._cluster.record(self._run, events.StepWarning(message=check.describe()), step=number)
             await self._run.emit(EventKind.STEP_STARTED, None, f"warning: {check.describe()}")
 
     def _list_lost_checks(self, step: Step) -> list[Check]:
         known = {check.name for check in self._run.plan.checks if not check.ok}
-        checks = check_hosts(self._cluster.poller.snapshot(), [step])
+        checks = check_hosts(self._cluster.poller.observe(), [step])
         return [check for check in checks if check.result == "warning" and check.name not in known]
 
 

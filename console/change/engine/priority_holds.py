@@ -19,7 +19,7 @@ WAY_ON_HINT = "Try again, or give `--keep-away no`"
 
 async def begin_priority_hold(run: Run, cluster: LiveCluster) -> None:
     """Record the priority that the run is about to lower. Raises RunRefused if that fails."""
-    hold = plan_priority_hold(run.plan, cluster.poller.snapshot(), format_user_at_host(), run.confirmation.reason)
+    hold = plan_priority_hold(run.plan, cluster.poller.observe(), format_user_at_host(), run.confirmation.reason)
     if hold is None:
         return
     store = cluster.lease_store
@@ -42,7 +42,7 @@ async def delete_ended_priority_holds(run: Run, cluster: LiveCluster, lock: Clus
     store = cluster.lease_store
     if not supports(store, PriorityHoldStore):
         return ""
-    snapshot = cluster.poller.snapshot()
+    snapshot = cluster.poller.observe()
     own = list_reconfigured_members(run.plan)
     try:
         for hold in snapshot.priority_holds:

@@ -37,12 +37,13 @@ class ProofEvaluator:
 
     async def evaluate(self, *, sessions_ended: bool = False) -> ProofResult:
         """The present result; with `sessions_ended`, the operator has accepted that requests fail."""
-        snapshot = self._cluster.poller.snapshot()
+        poller = self._cluster.poller
+        snapshot = poller.snapshot() if self._proof.quotes_findings else poller.observe()
         since_s = time.monotonic() - self._began_s
         self.snapshot = snapshot
         self.service_exited = False
         if question := self._proof.question:
-            self._cluster.poller.inspector.request(question, VERIFICATION_READ_INTERVAL_S)
+            poller.inspector.request(question, VERIFICATION_READ_INTERVAL_S)
         if self._monitor:
             result = await self._monitor.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
         else:

@@ -28,7 +28,7 @@ class RequestWatch:
 
     def _look_for_first_counters(self) -> None:
         since_s = time.monotonic() - self.began_s  # before the snapshot, so that no earlier reading passes as new
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         if not any(is_outdated(each.age_s, since_s) for each in snapshot.balancers if each.health is Health.UP):
             self._first = snapshot
             self.counted_from_s = time.monotonic()

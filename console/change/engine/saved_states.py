@@ -14,7 +14,7 @@ from console.ports.protocols import Refused, SavesStates
 
 async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) -> str:
     """Update the state files of stopped load balancers; return what has failed. Raises JournalError."""
-    snapshot = cluster.poller.snapshot()
+    snapshot = cluster.poller.observe()
     server = snapshot.find_server_of_service(run.plan.target)
     if server is None or not any(step.op.changed_balancers for step in run.plan.steps):
         return ""
@@ -33,7 +33,7 @@ async def _release_serving_servers(name: str, cluster: LiveCluster, sender: Oper
     plugin = cluster.plugins.get_balancer(name)
     if not isinstance(plugin, SavesStates):
         return ""
-    serving = [entry for server in cluster.poller.snapshot().app_servers for entry in server.entries if entry.serving]
+    serving = [entry for server in cluster.poller.observe().app_servers for entry in server.entries if entry.serving]
     try:
         if not (servers := tuple(await plugin.find_saved_servers(serving))):
             return ""
@@ -46,7 +46,7 @@ async def _release_serving_servers(name: str, cluster: LiveCluster, sender: Oper
 
 async def describe_unsaved_state(plan: Plan, cluster: LiveCluster) -> str:
     """Why the next reload would change the state of the run's server; empty if it would not, or if that was known."""
-    if not _list_unsaved_entries(plan, cluster.poller.snapshot()):
+    if not _list_unsaved_entries(plan, cluster.poller.observe()):
         return ""
     # The last read may have begun before the write.
     if not (entries := _list_unsaved_entries(plan, await cluster.poller.refresh(background=False))):

@@ -60,7 +60,7 @@ class OperationSender:
             await self._confirm_intent(step, changes_set=changes_set)
         await run.emit(EventKind.UNDOING if rolls_back else EventKind.STEP_STARTED, step, description)
         self.has_sent_operation = True
-        ended_sessions = list_ended_sessions(cluster.poller.snapshot(), op)
+        ended_sessions = list_ended_sessions(cluster.poller.observe(), op)
         answer = await self._apply(op, max(OPERATION_TIMEOUT_S, timeout_s))
         if not answer.refused:
             run.ended_sessions += ended_sessions

@@ -70,7 +70,7 @@ class ServiceGuard:
         self._addresses = addresses
         self._run = run
         self._poller = poller
-        self._before = poller.snapshot()
+        self._before = poller.observe()
         self._baseline = ServiceOutcomes(answers={}, faults={})
         self._overload = OverloadWatch(run.plan.target, self._before)
         self._tolerated_until_s = 0.0
@@ -93,12 +93,12 @@ class ServiceGuard:
     def describe_server_failure(self) -> str:
         """How the server that this run has returned fails its clients; empty if it does not."""
         server = self.returned_server
-        return server.describe_failure(self._poller.snapshot()) if server else ""
+        return server.describe_failure(self._poller.observe()) if server else ""
 
     def note_operation(self, op: Operation) -> None:
         """Call this before it is sent, so that rule 8 counts all requests after it."""
         plan = self._run.plan
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         server = snapshot.find_server_of_service(plan.target)
         if op.new_admin_state is Admin.READY and (returns_node(plan) or plan.effect is Effect.ADD) and server:
             self._run.returned_server = ReturnedServer(name=server.name, before=snapshot)
@@ -113,7 +113,7 @@ class ServiceGuard:
             return ""
         returned = ReturnedServer(name=server.name, before=before)
         await self._wait_for_requests(returned)
-        return returned.describe_failure(self._poller.snapshot())
+        return returned.describe_failure(self._poller.observe())
 
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
         """Call this after each evaluation of a step's proof."""
@@ -133,17 +133,17 @@ class ServiceGuard:
         return watch is not None and watch.has_proved_service(snapshot)
 
     def record_baseline(self) -> None:
-        self._before = self._poller.snapshot()
+        self._before = self._poller.observe()
         self._baseline = ServiceOutcomes.from_snapshot(self._before)
         self._overload = OverloadWatch(self._run.plan.target, self._before)
 
     def can_be_cause(self) -> bool:
         """Whether this run can have caused what clients get now."""
-        return can_have_caused_failure(self._run.plan, self._before, self._poller.snapshot())
+        return can_have_caused_failure(self._run.plan, self._before, self._poller.observe())
 
     def tolerate_announced_outage(self, op: Operation) -> None:
         """Apply rule 3 to an election, a moved address, any step of a member, and a stop without a drain."""
-        snapshot = self._poller.snapshot()
+        snapshot = self._poller.observe()
         member = snapshot.find_member_of_service(self._run.plan.target)  # its steps can cause an election
         server = snapshot.find_server_of_service(op.stopped_service) if op.stopped_service else None
         if op.causes_election or op.moves_virtual_address or member or (server and server.is_always_ready):
@@ -223,7 +223,7 @@ class ServiceGuard:
 
         def is_decided() -> bool:
             nonlocal harm
-            snapshot = self._poller.snapshot()
+            snapshot = self._poller.observe()
             harm = self._addresses.find_failure(snapshot) or self.find_regression(snapshot)
             is_watched = not self._must_wait(snapshot, began_s)
             return is_watched or bool(harm or self._run.stopped_by or continues_in_next_step)
@@ -237,15 +237,15 @@ class ServiceGuard:
         The target is read again first: the load balancers may have noticed its loss sooner than this console.
         """
         await self._poller.read_for_proof(self._run.plan.target)
-        delay_s = ERROR_REPORTING_DELAY_S if self._poller.snapshot().availability.requests.traffic.failed else 0.0
-        return await wait_until(lambda: _is_service_stopped(self._run.plan, self._poller.snapshot()), delay_s)
+        delay_s = ERROR_REPORTING_DELAY_S if self._poller.observe().availability.requests.traffic.failed else 0.0
+        return await wait_until(lambda: _is_service_stopped(self._run.plan, self._poller.observe()), delay_s)
 
     def _note_started_server(self, step: Step) -> bool:
         """Whether this step has shown that a server which was never taken out gets clients again; see rule 8."""
         plan = self._run.plan
         if plan.effect is not Effect.START or not step.op.is_wait or not isinstance(step.proof, ServesTraffic):
             return False
-        self._run.returned_server = ReturnedServer(name=step.proof.server, before=self._poller.snapshot())
+        self._run.returned_server = ReturnedServer(name=step.proof.server, before=self._poller.observe())
         return True
 
     async def _wait_for_requests(self, server: ReturnedServer) -> None:
@@ -256,7 +256,7 @@ class ServiceGuard:
         began_s = time.monotonic()
 
         def is_decided() -> bool:
-            snapshot = self._poller.snapshot()
+            snapshot = self._poller.observe()
             watched_s = time.monotonic() - began_s
             if self._run.stopped_by or server.judge(snapshot) is not Trial.UNDECIDED:
                 return True

@@ -48,7 +48,7 @@ class ShutdownWait:
 
     def find_waiting_member(self, node: str) -> Member | None:
         """The secondary that the service of this node runs, if its plan has read that it would wait long."""
-        snapshot = self._cluster.poller.snapshot()
+        snapshot = self._cluster.poller.observe()
         member = snapshot.find_member_of_service(node) if node else None
         if member is None or member.state is not MemberState.SECONDARY:
             return None
@@ -129,7 +129,7 @@ class ShutdownWait:
     async def _do_clients_read_from_secondaries(self) -> bool:
         """Rule 2. Raises Refused."""
         plugin = require_plugin(self._cluster.plugins)
-        members = self._cluster.poller.snapshot().replica_set.members
+        members = self._cluster.poller.observe().replica_set.members
         target = self._run.plan.target
         names = [m.name for m in members if can_have_clients(m) and (not m.hidden or m.name == target)]
 

@@ -28,7 +28,7 @@ class StartWatch:
         """
         if number > 1:
             return
-        snapshot = self._cluster.poller.snapshot()
+        snapshot = self._cluster.poller.observe()
         node = snapshot.find_node(self._run.plan.target)
         if node is None or "balancer" in node.roles:
             return

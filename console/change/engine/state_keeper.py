@@ -41,7 +41,7 @@ class StateKeeper(OperationSender):
     @asynccontextmanager
     async def keep_states(self) -> AsyncIterator[None]:
         """A command that is on its way at the end of the block is completed."""
-        self._confirmed = ConfirmedStates(self._cluster.poller.snapshot(), self._run.plan.target)
+        self._confirmed = ConfirmedStates(self._cluster.poller.observe(), self._run.plan.target)
         async with TaskOwner() as tasks:
             tasks.repeat("restoring states after a reload", self._restore, CHECK_INTERVAL_S)
             yield
@@ -54,7 +54,7 @@ class StateKeeper(OperationSender):
         if self._confirmed is None or not op.changed_balancers:
             return await super().send(step, op, description, timeout_s, rolls_back=rolls_back)
         async with self._pool_lock:
-            before = self._cluster.poller.snapshot()
+            before = self._cluster.poller.observe()
             answer = await super().send(step, op, description, timeout_s, rolls_back=rolls_back)
             self._confirmed.record(op, before, is_refused=answer.refused)
             return answer
@@ -65,7 +65,7 @@ class StateKeeper(OperationSender):
             return
         target = self._run.plan.target
         async with self._pool_lock:
-            snapshot = self._cluster.poller.snapshot()
+            snapshot = self._cluster.poller.observe()
             lost = self._confirmed.find_lost(snapshot)
             if has_lost_states(snapshot):
                 held = find_lost_states(snapshot, self._cluster.read_holding_plans().keys() - {target})
@@ -78,7 +78,7 @@ class StateKeeper(OperationSender):
                 if (await self.send_again(op, describe_restore(op))).accepted:
                     self._confirmed.record(op, snapshot, is_refused=False)
                     self._retry_at_s = 0.0
-        await self._cluster.poller.refresh(background=False)
+        await self._cluster.poller.read_sources(background=False)
 
 
 def describe_restore(op: SetAdminState) -> str:

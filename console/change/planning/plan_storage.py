@@ -39,7 +39,7 @@ def decode_plan(data: object) -> Plan:
 
 def index_classes_by_tag(base: type[Any]) -> dict[str, type[Any]]:
     """All operations or all proofs, by their tags."""
-    import_module("console.change.planning.registry")  # which imports each of them
+    import_module("console.change.planning.registry").load_all_actions()  # which imports each of them
     kinds = [each for kind in base.__subclasses__() for each in (kind, *kind.__subclasses__())]
     return {kind.__struct_config__.tag: kind for kind in kinds}
 

@@ -61,6 +61,8 @@ class Proof:
     """Whether the proof waits until the requests that a server was working on have ended."""
     waits_for_copy: ClassVar[bool] = False
     """Whether the proof waits until a member has copied all data. That can take hours, so its step holds no lock."""
+    quotes_findings: ClassVar[bool] = False
+    """Its result can name a finding as the cause of a delay. Other proofs get snapshots without findings."""
     waits_for_command: ClassVar[bool] = False
     """Whether the proof waits until a command has succeeded. Its step shows the output meanwhile."""
 

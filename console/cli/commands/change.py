@@ -9,6 +9,7 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from functools import partial
+from importlib import import_module
 from math import inf
 from typing import Any
 
@@ -22,14 +23,10 @@ from console.base.values.duration import Duration
 from console.base.values.outcome import Outcome
 from console.base.values.text import clean
 from console.change.actions.members.promote import PROMOTE_ACTION_NAME
-from console.change.engine.run import Confirmation, Run
-from console.change.planning.registry import ACTIONS, find_action
-from console.change.review.required_confirmation import RequiredConfirmation
-from console.change.review.start_obstacles import review_start
+from console.change.planning.registry import ACTIONS, LOADER_BY_NAME, find_action
 from console.change.values.action import Action, Parameter, ParameterValue
 from console.change.values.events import NO_ANSWER, Event
 from console.change.values.plan import Plan, describe_blocking_checks
-from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.help import Command, CommandGroup
@@ -44,18 +41,23 @@ from console.cli.common.settings import (
     make_reason_option,
     with_common_options,
 )
-from console.cli.output.plan_text import (
+from console.config.clusterfile import ClusterFile
+from console.watch.head_start import take_head_start
+lazy from console.change.engine.run import Confirmation, Run
+lazy from console.change.review.required_confirmation import RequiredConfirmation
+lazy from console.change.review.start_obstacles import review_start
+lazy from console.cli.commands.status import ask_operator
+lazy from console.cli.output.plan_text import (
     list_warnings,
     print_event,
     print_plan,
     print_plan_to_confirm,
     print_post_change_report,
 )
-from console.cli.output.progress import REDRAW_INTERVAL_S, ProgressDisplay, can_show_progress
-from console.config.clusterfile import ClusterFile
-from console.presentation.plan_json import event_to_json, plan_to_json, report_to_json
-from console.presentation.step_choices import STEP_TIMEOUT_CHOICES
-from console.session import Session
+lazy from console.cli.output.progress import REDRAW_INTERVAL_S, ProgressDisplay, can_show_progress
+lazy from console.presentation.plan_json import event_to_json, plan_to_json, report_to_json
+lazy from console.presentation.step_choices import STEP_TIMEOUT_CHOICES
+lazy from console.session import Session
 
 BASELINE_PERIOD_S = 21.0
 """How long the cluster is watched before a change, to compare with the time after it."""
@@ -105,6 +107,14 @@ DETAILS_OPTION = click.option(
 class ActionGroup(CommandGroup):
     """A group with one command per action."""
 
+    def list_commands(self, context: click.Context) -> list[str]:
+        return sorted(LOADER_BY_NAME)
+
+    def get_command(self, context: click.Context, name: str) -> click.Command | None:
+        """Make the command of an action; no other action is imported."""
+        make_command = _make_plan_command if self.name == "plan" else _make_run_command
+        return make_command(find_action(name)) if name in LOADER_BY_NAME else None
+
     def list_sections(self, context: click.Context) -> dict[str, list[str]]:
         others = [action for action in ACTIONS if action.name not in MAIN_ACTIONS]
         sections = {"Main actions": list(MAIN_ACTIONS)}
@@ -149,7 +159,9 @@ async def open_session(file: ClusterFile, *, read_only: bool = True) -> AsyncIte
         yield session
         return
     await ask_for_passwords(file)
-    async with Session.open(file, get_settings().state_dir, read_only=read_only) as session:
+    head_start = await take_head_start(file)
+    import_module("console.cli.output.plan_text")  # now, while the load balancers count and no read is under way
+    async with Session.open(file, get_settings().state_dir, read_only=read_only, head_start=head_start) as session:
         yield session
 
 
@@ -498,8 +510,3 @@ def stop_on_signals(stop: Callable[[str], None]) -> Iterator[None]:
     finally:
         for number in signals:
             loop.remove_signal_handler(number)
-
-
-for _action in ACTIONS:
-    plan.add_command(_make_plan_command(_action))
-    run.add_command(_make_run_command(_action))

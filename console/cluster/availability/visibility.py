@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 
+from console.base.values.identity_cache import cache_by_identity
 from console.base.values.reason import Reason, ReasonCode, classify
 from console.cluster.replication.primary import find_login_refusal
 from console.cluster.snapshot import (
@@ -80,6 +81,7 @@ def _is_only_one_balancer_silent(snapshot: Snapshot) -> bool:
     return has_working_peer and len(silent) == 1 and isinstance(silent[0], Balancer)
 
 
+@cache_by_identity
 def is_console_impaired(snapshot: Snapshot) -> bool:
     """Whether this console has just been suspended, or misses answers while it gets too little CPU time."""
     if snapshot.console_state.suspended_s or not snapshot.console_state.is_cpu_starved:
@@ -138,6 +140,7 @@ def list_neglected_nodes(snapshot: Snapshot) -> list[str]:
     return list_outdated_nodes(snapshot) if snapshot.console_state.failures else []
 
 
+@cache_by_identity
 def list_outdated_nodes(snapshot: Snapshot) -> list[str]:
     """Return the nodes whose last read is too old, and for which no later one has ended, not even with a timeout."""
     parts = (part for tier in _list_tiers(snapshot) for part in tier if part.health is Health.UNKNOWN)

@@ -74,11 +74,15 @@ def _list_ended_server_duties(before: Site, after: Site) -> Iterator[Duty]:
     """The routes of a load balancer that the change stops are not ended: its clients get those of its peer."""
     if not group_by_backend(before.snapshot):
         yield from (Duty("app", name, "runs") for name in after.stopped_servers - before.stopped_servers)
+    later_by_name = {name: later for later in after.server_groups for name in later.names}
     for group in before.server_groups:
+        successors = {later.names: later for name in group.names if (later := later_by_name.get(name))}
+        if successors.get(group.names) == group:
+            continue
         duties = _list_group_duties(group)
-        removed = group.names.difference(*(later.names for later in after.server_groups))
+        removed = group.names.difference(*successors)
         yield from (duty._replace(node=name) for name in removed for duty in duties)
-        for later in after.server_groups:
+        for later in successors.values():
             for duty in duties - _list_group_duties(later):
                 balancer, _ = duty.backend
                 if _is_running(after.snapshot, balancer):

@@ -5,9 +5,12 @@ it is now, unless it merely waits.
 
 Example: app1 and app3 are dead, and app2 fails every request. `restart app2` does no harm. `stop app2` does, in the
 world in which only app2 recovers.
+
+A world is only searched for harm in the backends that the change affects, and that each of its surprises concerns.
+For any other backend, a simpler world has already given the same answer.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Set
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 
 from console.base.values.immutable import Immutable
 from console.base.values.text import abbreviate_names, inflect, join_names
@@ -15,7 +18,14 @@ from console.cluster.fault_tolerance.change import changes_members, changes_requ
 from console.cluster.site_model.backends import FAILED_CHECKS
 from console.cluster.site_model.readings import Reading, State, World, list_untested_servers
 from console.cluster.site_model.site import Service, Site
-from console.cluster.site_model.worlds import Doubt, list_doubts, list_server_doubts, list_worlds
+from console.cluster.site_model.worlds import (
+    Doubt,
+    Surprises,
+    list_doubts,
+    list_server_doubts,
+    list_surprises,
+    make_world,
+)
 
 ROUNDING = 1e-9
 
@@ -43,7 +53,9 @@ def _describe_harm_to_writes(before: Site, after: Site, restarted: Set[str]) -> 
         fixed=_keep_faults(before.members, restarted) | dict.fromkeys(recovering, State.WORKS),
         condition=f"{join_names(recovering)} is recovering" if recovering else "",
     )
-    for world, later_world in comparison.list_worlds(list_doubts(before.members, is_later=True)):
+    doubts = comparison.drop_fixed(list_doubts(before.members, is_later=True))
+    for surprises in list_surprises(doubts):
+        world, later_world = comparison.make_worlds(doubts, surprises)
         if writes := after.serve(later_world).stopped_writes - before.serve(world).stopped_writes:
             return comparison.add_conditions(f"{max(writes)} fail with this change, but not without it", world)
     return ""
@@ -59,11 +71,42 @@ def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -
         fixed=_keep_faults(readings, restarted) | dict.fromkeys(waiting, State.WORKS),
         condition="the database returns first" if waits else "",
     )
-    doubts = _list_request_doubts(before, comparison.changed | restarted, is_lasting=not restarted)
-    for world, later_world in comparison.list_worlds(doubts):
-        if loss := _describe_lost_requests(before.serve(world), after.serve(later_world)):
+    doubts = comparison.drop_fixed(
+        _list_request_doubts(before, comparison.changed | restarted, is_lasting=not restarted)
+    )
+    affected = _find_affected_backends(before, after, comparison.changed)
+    for surprises in list_surprises(doubts):
+        if not (backends := _select_concerned_backends(affected, surprises, (before, after))):
+            continue
+        world, later_world = comparison.make_worlds(doubts, surprises)
+        if loss := _describe_lost_requests(before.serve(world, backends), after.serve(later_world, backends)):
             return comparison.add_conditions(loss, world)
     return ""
+
+
+def _find_affected_backends(before: Site, after: Site, changed: Set[str]) -> set[str]:
+    """Those whose clients may get something else after the change. With other load balancers, these are all."""
+    balancers = {name for site in (before, after) for entrance in site.entrances for name in entrance.balancers}
+    balancers.update(before.balancers, after.balancers)
+    has_same_fronts = before.entrances == after.entrances and before.balancers == after.balancers
+    if not has_same_fronts or changed & balancers:
+        return {name for site in (before, after) for each in balancers for name in site.backends.list_names(each)}
+    differing = {name for each in balancers for name in before.backends.find_differences(after.backends, each)}
+    return differing | _list_backends_of(changed, (before, after))
+
+
+def _select_concerned_backends(backends: Set[str], surprises: Surprises, sites: Sequence[Site]) -> Set[str]:
+    """Those that each surprise concerns. One about a load balancer or the failed checks concerns all."""
+    for doubt, _ in surprises:
+        concerns_all = FAILED_CHECKS in doubt.names or any(site.balancers.keys() & doubt.names for site in sites)
+        if not concerns_all:
+            backends = backends & _list_backends_of(doubt.names, sites)
+    return backends
+
+
+def _list_backends_of(servers: Collection[str], sites: Sequence[Site]) -> set[str]:
+    distinct = {site.backends_by_server.get(name, frozenset()) for site in sites for name in servers}
+    return set().union(*distinct)
 
 
 def _describe_lost_reserve(before: Site, after: Site) -> str:
@@ -88,10 +131,13 @@ class _Comparison(Immutable, kw_only=True):
     condition: str
     """What is assumed for these."""
 
-    def list_worlds(self, doubts: Iterable[Doubt]) -> Iterator[tuple[World, World]]:
-        for chosen in list_worlds([doubt for doubt in doubts if not self.fixed.keys() >= set(doubt.names)]):
-            world = {**chosen, **self.fixed}
-            yield world, {name: state for name, state in world.items() if name not in self.changed}
+    def drop_fixed(self, doubts: Iterable[Doubt]) -> list[Doubt]:
+        return [doubt for doubt in doubts if not self.fixed.keys() >= set(doubt.names)]
+
+    def make_worlds(self, doubts: Sequence[Doubt], surprises: Surprises) -> tuple[World, World]:
+        """One before the change, and the same one after it."""
+        world = {**make_world(doubts, surprises), **self.fixed}
+        return world, {name: state for name, state in world.items() if name not in self.changed}
 
     def add_conditions(self, loss: str, world: World) -> str:
         """The loss, after what this world assumes beyond the likeliest one."""

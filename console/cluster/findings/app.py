@@ -257,7 +257,7 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
     """The server is drained or in maintenance on all load balancers. Without clients, it is out of service."""
     for server in (server for server in snapshot.app_servers if not server.is_held_by_agent):
         entries = [entry for entry in server.known_pool_entries if entry.admin is not Admin.READY]
-        if entries and all(entry in entries or entry.state_source for entry in server.known_pool_entries):
+        if entries and all(entry.admin is not Admin.READY or entry.state_source for entry in server.known_pool_entries):
             states = join_names({str(entry.admin) for entry in entries})
             left = "unknown number of sessions" if server.sessions is None else pluralize(server.sessions, "session")
             state = f"out of service ({states})" if is_out_of_service(server) else describe_state(server)

@@ -155,12 +155,12 @@ def detect_overridden_configuration(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """The server is in a backend on one load balancer, but not on another."""
-    answering = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
+    answering = {each.name: set(each.backend_names) for each in snapshot.balancers if each.health is Health.UP}
     for server in snapshot.app_servers:
+        listed = {(entry.balancer, entry.backend) for entry in server.entries}
         for backend in sorted({entry.backend for entry in server.known_pool_entries}):
-            present = {entry.balancer for entry in server.known_pool_entries if entry.backend == backend}
-            listed = {entry.balancer for entry in server.entries if entry.backend == backend}
-            if absent := {b.name for b in answering if backend in b.backend_names} - listed:
+            if absent := {name for name, own in answering.items() if backend in own and (name, backend) not in listed}:
+                present = {entry.balancer for entry in server.known_pool_entries if entry.backend == backend}
                 text = f"{server.name} is in {backend} on {join_names(present)}, but not on {join_names(absent)}."
                 action = "remove-server" if server.name in snapshot.pool_changes.removed else "add-server"
                 yield make_warning(server.name, text, f"{action} {server.name}")
@@ -204,9 +204,10 @@ def detect_added_server_in_no_backend(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_empty_backend(snapshot: Snapshot) -> Iterator[Finding]:
     """A backend that the cluster file names has no server, so every request for it fails."""
+    filled = {(entry.balancer, entry.backend) for server in snapshot.app_servers for entry in server.entries}
     for balancer in (balancer for balancer in snapshot.balancers if balancer.health is Health.UP):
         names = {*balancer.backend_names, *(route.name for route in balancer.facts.backends)}
-        if empty := sorted(name for name in names if not _has_server(snapshot, balancer.name, name)):
+        if empty := sorted(name for name in names if (balancer.name, name) not in filled):
             backends = f"{inflect(len(empty), 'backend', 'backends')} {join_names(empty)}"
             yield make_warning(balancer.name, f"{balancer.name} has no server in the {backends}: requests there fail.")
 
@@ -331,11 +332,6 @@ def explain_disabled_entries(entries: Sequence[PoolMember]) -> str:
         return f"the backend is unpublished ({join_backend_names(unpublished)})"
     sources = join_names(f"{entry.state_source} on {entry.balancer}" for entry in entries)
     return f"it follows the state of {sources}, which is out of service"
-
-
-def _has_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
-    entries = (entry for server in snapshot.app_servers for entry in server.entries)
-    return any(entry.balancer == balancer and entry.backend == backend for entry in entries)
 
 
 def _advise_on_saved_state(

@@ -57,6 +57,28 @@ class _Episode:
         return {name for name, at in self.failed_at.items() if abs(now - at) <= period}
 
 
+class _SymptomIndex:
+    """Finds the findings that may be symptoms in one backend, without a search through all of them."""
+
+    def __init__(self, findings: Sequence[Finding]) -> None:
+        self._findings = findings
+        self._on_site: list[int] = []
+        self._by_backend: dict[str, list[int]] = {}
+        self._by_server: dict[str, list[int]] = {}
+        for position, finding in enumerate(findings):
+            if finding.code in BACKEND_SYMPTOM_CODES:
+                self._by_backend.setdefault(finding.subject.partition("/")[2], []).append(position)
+            elif finding.code in SERVER_SYMPTOM_CODES:
+                self._by_server.setdefault(finding.subject, []).append(position)
+            elif finding.code in SITE_SYMPTOM_CODES:
+                self._on_site.append(position)
+
+    def select(self, backend: str, servers: set[str]) -> list[Finding]:
+        on_servers = (position for name in servers for position in self._by_server.get(name, ()))
+        positions = sorted((*self._on_site, *self._by_backend.get(backend, ()), *on_servers))
+        return [self._findings[position] for position in positions]
+
+
 class SharedFaultTracker:
     """Remembers which servers of each backend have failed recently."""
 
@@ -74,10 +96,11 @@ class SharedFaultTracker:
         # A server that was just started lacks its checks for a moment, which is no turn of a shared fault.
         starting = {name for name, at in self._exited_at.items() if abs(now - at) <= MAX_QUIET_TIME}
         covered: set[str] = set()
+        candidates = _SymptomIndex(findings)
         for backend, servers in _list_servers_by_backend(snapshot).items():
             if len(servers) < 2 or servers & covered:
                 continue
-            symptoms = _list_symptoms(findings, backend, servers)
+            symptoms = _list_symptoms(candidates.select(backend, servers), backend, servers)
             episode = self._episodes.setdefault(backend, _Episode())
             failing = {
                 symptom.subject

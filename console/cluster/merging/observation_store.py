@@ -22,7 +22,6 @@ from console.cluster.findings import diagnose
 from console.cluster.findings.history import FindingHistory
 from console.cluster.history.samples import History, Sample
 from console.cluster.identity.nodes import NodeIndex
-from console.cluster.identity.servers import match_pool_members
 from console.cluster.identity.shared_machines import MachineTracker
 from console.cluster.layout import Layout, ServiceIdentity
 from console.cluster.merging.carry_over import carry_over
@@ -184,6 +183,10 @@ class ObservationStore:
         self._history.sample_if_due(at_s, lambda: self.get_recent_snapshot(at_s))
         return before is None or stored != before.view
 
+    def begin_rates(self, view: BalancerView, at_s: float) -> None:
+        """Let the rates of a load balancer count from this reading, of which nothing else is kept."""
+        self._pool_reads.merge(None, view, at_s)
+
     def put_replica_set_history(self, history: ReplicaSetHistory) -> None:
         self._set_history = sanitize(history)
         self._diagnosed = None
@@ -230,9 +233,14 @@ class ObservationStore:
         """The samples of the last minutes, the oldest first."""
         return self._history.samples
 
-    def make_snapshot(self, now_s: float, at: datetime) -> Snapshot:
-        """The snapshot at a second of the monotonic clock; `at` is the same time of day."""
-        snapshot = self._assess(self._merge(now_s, at), now_s)
+    def make_snapshot(self, now_s: float, at: datetime, *, with_findings: bool = True) -> Snapshot:
+        """The snapshot at a second of the monotonic clock; `at` is the same time of day.
+
+        Without findings, it also lacks "can lose".
+        """
+        snapshot = self._judge(self._merge(now_s, at), now_s)
+        if with_findings:
+            snapshot = self._diagnose(snapshot, now_s)
         service = replace(
             snapshot.availability,
             requests=replace(snapshot.availability.requests, totals=self._request_failures.totals),
@@ -336,7 +344,7 @@ class ObservationStore:
         replica_set, roster = merge_replica_set(layout, member_nodes, get_all(MemberView), now_s)
         replica_set = self._syncs.add_rates(add_old_data(replica_set, get_all(OldDataView)), now_s)
         reads = get_all(BalancerView)
-        matched = match_pool_members(app_nodes, merge_pool_members(reads, self._lost_states, now_s, stale_after_s))
+        matched = self._servers.match(app_nodes, merge_pool_members(reads, self._lost_states, now_s, stale_after_s))
         servers, balancers = add_implicit_balancer(
             layout,
             self._servers.merge(layout, get_all(HealthView), matched, now_s),
@@ -380,15 +388,18 @@ class ObservationStore:
         self._newest = now_s, snapshot
         return snapshot
 
-    def _assess(self, merged: Snapshot, now_s: float) -> Snapshot:
-        """Like `assess_snapshot`. Diagnoses are half of the work, and loops that wait ask for many equal snapshots."""
+    def _judge(self, merged: Snapshot, now_s: float) -> Snapshot:
+        """The snapshot with both answers on service, and with the load."""
         merged = self._silence.add_earlier_silence(merged, now_s)
         service = _judge_service(merged)
         requests = self._answers.steady(service.requests, merged, now_s)
         requests = self._skipped_servers.prolong_failure(requests, merged)
         writes = self._backlog.prolong_failure(service.writes, merged.replica_set)
         merged = replace(merged, availability=replace(service, requests=requests, writes=writes))
-        merged = replace(merged, load=self._history.compute_load(merged))
+        return replace(merged, load=self._history.compute_load(merged))
+
+    def _diagnose(self, merged: Snapshot, now_s: float) -> Snapshot:
+        """Like `assess_snapshot`. Diagnoses are half of the work, and loops that wait ask for many equal snapshots."""
         diagnosed_s, before, findings = self._diagnosed or (now_s, None, ())
         if not (0 <= now_s - diagnosed_s < MAX_FINDINGS_AGE_S and merged == before):
             findings = diagnose(merged, self._findings)

@@ -43,9 +43,9 @@ class PoolReadMerger:
             )
             if len(servers) == len(view.servers):
                 measured = self._rates.add_rates(view, at_s, with_servers=False)
-                return replace(sanitize(measured), servers=servers)
+                return replace(_sanitize_view(before, measured), servers=servers)
         self._metered_at_s[view.balancer] = at_s
-        return self._rates.add_rates(sanitize(view), at_s)
+        return self._rates.add_rates(_sanitize_view(before, view), at_s)
 
     def _can_skip_metering(self, before: BalancerView, view: BalancerView, at_s: float) -> bool:
         """Whether the counters of this process were evaluated a short time ago."""
@@ -55,6 +55,13 @@ class PoolReadMerger:
         # Which servers cause the faults of a backend must be known at once.
         faulty = any(backend.fault or backend.saturated for backend in before.facts.backends)
         return at_s < due_s and same_process and not faulty and len(before.servers) == len(view.servers)
+
+
+def _sanitize_view(before: BalancerView | None, view: BalancerView) -> BalancerView:
+    """Return the sanitized view. Backends that equal those of the read before are known to be safe."""
+    if before is None or view.pools != before.pools:
+        return sanitize(view)
+    return replace(sanitize(replace(view, pools=())), pools=view.pools)
 
 
 def _reuse_entry(before: PoolMember, entry: PoolMember) -> PoolMember | None:

@@ -2,13 +2,15 @@
 
 from collections.abc import Mapping
 from itertools import chain
+from operator import is_
 
 from msgspec.structs import replace
 
 from console.base.values.address import join_address
 from console.base.values.freshness import UNLISTED_REASON
 from console.cluster.history.rates import RATE_FIELD_DEFAULTS
-from console.cluster.identity.servers import MatchedPoolMembers
+from console.cluster.identity.nodes import NodeIndex
+from console.cluster.identity.servers import MatchedPoolMembers, match_pool_members
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.observed import Observation, assess_health
 from console.cluster.snapshot import (
@@ -46,6 +48,17 @@ class AppServerMerger:
 
     def __init__(self) -> None:
         self._cache: dict[str, tuple[Observation[HealthView] | None, AppServer]] = {}
+        self._matched: tuple[NodeIndex, tuple[PoolMember, ...], MatchedPoolMembers] | None = None
+
+    def match(self, nodes: NodeIndex, entries: tuple[PoolMember, ...]) -> MatchedPoolMembers:
+        """The entries by server; they are matched again only if one of them is new."""
+        if self._matched:
+            earlier_nodes, earlier, matched = self._matched
+            if earlier_nodes is nodes and len(earlier) == len(entries) and all(map(is_, earlier, entries, strict=True)):
+                return matched
+        matched = match_pool_members(nodes, entries)
+        self._matched = nodes, entries, matched
+        return matched
 
     def merge(
         self, layout: Layout, health: Mapping[str, Observation[HealthView]], matched: MatchedPoolMembers, now_s: float
@@ -61,6 +74,8 @@ class AppServerMerger:
             entries = reuse_unchanged_entries(before.entries if before else (), new_entries)
             if before and fresh and cached is fresh and entries is before.entries:
                 server = replace(before, age_s=fresh.get_age_s(now_s))
+            elif before and name not in apps and entries is before.entries:
+                server = before
             else:
                 server = _merge_server(apps.get(name), seen, entries, name, now_s, stale_after_s)
             merged[name] = fresh, server

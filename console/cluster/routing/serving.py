@@ -36,10 +36,16 @@ def find_fault(server: AppServer, entry: PoolMember) -> Fault | None:
     """
     if entry.fault or (entry.traffic and entry.traffic.served):
         return entry.fault
-    for other in server.entries:
+    for other in list_faulty_entries(server.entries):
         if other.fault is Fault.ERRORS and (other.balancer, other.address) == (entry.balancer, entry.address):
             return other.fault
     return None
+
+
+@cache_by_identity
+def list_faulty_entries(entries: tuple[PoolMember, ...]) -> Sequence[PoolMember]:
+    """Return those of one server's entries that have a fault. This is asked again for each of its backends."""
+    return [entry for entry in entries if entry.fault]
 
 
 def is_reached_by_peer(server: AppServer, entry: PoolMember) -> bool:

@@ -36,6 +36,7 @@ class Backends:
 
     def __init__(self, snapshot: Snapshot, groups: Iterable[ServerGroup]) -> None:
         self._routes = _index_routes(snapshot, groups)
+        self._pools: dict[tuple[BackendKey, tuple[tuple[str, State], ...]], Pool] = {}
 
     def has_servers(self, balancer: str) -> bool:
         return any(self._routes.get(balancer, {}).values())
@@ -43,8 +44,24 @@ class Backends:
     def list_names(self, balancer: str) -> Iterable[str]:
         return self._get_routes(balancer).keys()
 
+    def find_differences(self, other: Backends, balancer: str) -> set[str]:
+        """The backends of this load balancer whose routes or servers differ."""
+        own = self._get_routes(balancer)
+        others = other._get_routes(balancer)
+        return {name for name in own.keys() | others.keys() if _summarize(own, name) != _summarize(others, name)}
+
     def serve(self, world: World, key: BackendKey) -> Pool:
-        """What the clients of one backend would get if they came through this load balancer, and it worked."""
+        """What the clients of one backend would get if they came through this load balancer, and it worked.
+
+        Each pool is computed once for each state of its own servers.
+        """
+        balancer, backend = key
+        states = _list_unlikely_states(self._get_routes(balancer).get(backend, ()), world)
+        if (key, states) not in self._pools:
+            self._pools[key, states] = self._compute_pool(dict(states), key)
+        return self._pools[key, states]
+
+    def _compute_pool(self, world: World, key: BackendKey) -> Pool:
         balancer, backend = key
         do_checks_pass = world.get(FAILED_CHECKS) is State.WORKS
         shares = [
@@ -86,6 +103,22 @@ def _index_routes(snapshot: Snapshot, groups: Iterable[ServerGroup]) -> dict[str
         elif each.backend_names:
             routes[each.name] = {backend: [] for backend in sorted(used)}
     return routes
+
+
+def _summarize(routes: RoutesByBackend, backend: str) -> object:
+    """All that decides about one pool. The routes of its servers in other backends do not."""
+    return [(group.names, group.reading, route) for group, route in routes[backend]] if backend in routes else None
+
+
+def _list_unlikely_states(routes: Iterable[tuple[ServerGroup, Route]], world: World) -> tuple[tuple[str, State], ...]:
+    """All that a world changes for the pool with these routes."""
+    states = [(FAILED_CHECKS, State.WORKS)] if world.get(FAILED_CHECKS) is State.WORKS else []
+    for group, _ in routes:
+        likeliest = group.reading.possible_states[0]
+        for name in group.names if len(group.names) < len(world) else group.names.intersection(world):
+            if (state := world.get(name, likeliest)) is not likeliest:
+                states.append((name, state))
+    return tuple(states)
 
 
 class _Share(NamedTuple):

@@ -10,6 +10,7 @@ nothing from clients, whereas that of app2 does.
 from console.base.values.freshness import is_fresh
 from console.base.values.reason import CONNECTION_FAILURES, ReasonCode, classify
 from console.cluster.replication.reachability import is_seen_up, is_unreachable_by_all
+from console.cluster.routing.serving import list_faulty_entries
 from console.cluster.routing.virtual_addresses import find_client_fault
 from console.cluster.site_model.symptoms import is_port_closed
 from console.cluster.snapshot import (
@@ -57,7 +58,7 @@ def fails_every_request(snapshot: Snapshot, server: AppServer, entry: PoolMember
     Requests that only wait may still succeed, unless the server fails its own health check too. While its
     program still answers, a second without a success may be chance, so the whole window counts.
     """
-    if not any(each.fault for each in server.entries):
+    if not list_faulty_entries(server.entries):
         return False
     faults, total = _observe_address(server, entry.address)
     if not faults or not (entry.fault or entry.traffic):  # without counters, its successes would not be seen

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from console.base.values.freshness import UNLISTED_REASON
 from console.base.values.immutable import Immutable
 from console.cluster.routing.serving import BackendKey, group_by_backend, group_by_state
 from console.cluster.site_model.failed_nodes import may_answer_clients
@@ -47,10 +48,16 @@ def group_servers(snapshot: Snapshot) -> list[ServerGroup]:
 def _list_equal_servers(snapshot: Snapshot) -> Iterator[Sequence[AppServer]]:
     """A server with a fault stands alone, because its service and its counters decide about its state."""
     for servers in group_by_state(snapshot.app_servers):
-        if servers[0].health is Health.UP and not any(entry.fault for entry in servers[0].entries):
+        is_plain = servers[0].health is Health.UP or all(_is_only_in_pools(snapshot, server) for server in servers)
+        if is_plain and not any(entry.fault for entry in servers[0].entries):
             yield servers
         else:
             yield from ([server] for server in servers)
+
+
+def _is_only_in_pools(snapshot: Snapshot, server: AppServer) -> bool:
+    """Whether it has neither a health check nor a service of its own."""
+    return server.reason == UNLISTED_REASON and snapshot.find_node(server.name) is None
 
 
 def _list_routes(snapshot: Snapshot, server: AppServer, reading: Reading) -> Iterator[Route]:

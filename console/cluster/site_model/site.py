@@ -4,7 +4,7 @@ Example: db1 is off, an operator has stopped db2, and db3 gives no answer. No wo
 world in which db3 works has them.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Set
 from functools import cached_property, partial
 from statistics import fmean
 
@@ -39,9 +39,9 @@ class Site:
         self.snapshot = snapshot
         self._quorums: dict[tuple[State, ...], Quorum] = {}
 
-    def serve(self, world: World) -> Service:
-        """What clients get in this world."""
-        return Service(self, world)
+    def serve(self, world: World, backends: Set[str] | None = None) -> Service:
+        """What clients get in this world: from all backends, or only from these."""
+        return Service(self, world, backends)
 
     @cached_property
     def members(self) -> dict[str, Reading]:
@@ -61,6 +61,14 @@ class Site:
     @cached_property
     def servers(self) -> Mapping[str, Reading]:
         return {name: group.reading for group in self.server_groups for name in group.names}
+
+    @cached_property
+    def backends_by_server(self) -> Mapping[str, frozenset[str]]:
+        """The names of the backends that list each server, on any load balancer."""
+        backends: dict[str, frozenset[str]] = {}
+        for group in self.server_groups:
+            backends |= dict.fromkeys(group.names, frozenset(route.backend[1] for route in group.routes))
+        return backends
 
     @cached_property
     def stopped_servers(self) -> set[str]:
@@ -108,9 +116,10 @@ class Service:
     The path of the requests and the replica set are judged separately, so one outage never hides another.
     """
 
-    def __init__(self, site: Site, world: World) -> None:
+    def __init__(self, site: Site, world: World, backends: Set[str] | None) -> None:
         self._site = site
         self._world = world
+        self._backends = backends
         self._get_state = partial(site.get_balancer_state, world)
 
     @cached_property
@@ -135,8 +144,10 @@ class Service:
     @property
     def success_ratios(self) -> dict[str, float]:
         """For each backend, if the database works."""
-        backends = {pool.backend for pool in self.pools}
-        return {name: fmean(pool.success_ratio for pool in self.pools if pool.backend == name) for name in backends}
+        ratios: dict[str, list[float]] = {}
+        for pool in self.pools:
+            ratios.setdefault(pool.backend, []).append(pool.success_ratio)
+        return {name: fmean(own) for name, own in ratios.items()}
 
     @property
     def stopped_backends(self) -> set[str]:
@@ -158,14 +169,17 @@ class Service:
         return self.quorum is None or self.quorum.has_primary
 
     def _list_pools(self, entrance: Entrance) -> Iterator[Pool]:
-        backends = self._site.backends
         fronts = self.fronts[entrance.address]
         for name in fronts:
-            for backend in backends.list_names(name):
+            for backend in self._list_backends(name):
                 if self._get_state(name) is State.WORKS:
-                    yield backends.serve(self._world, (name, backend))
+                    yield self._site.backends.serve(self._world, (name, backend))
                 else:
                     yield Pool(balancer=name, backend=backend)
         if not fronts:
-            names = {backend for name in entrance.balancers for backend in backends.list_names(name)}
+            names = {backend for name in entrance.balancers for backend in self._list_backends(name)}
             yield from (Pool(balancer="", backend=backend) for backend in names)
+
+    def _list_backends(self, balancer: str) -> Iterable[str]:
+        names = self._site.backends.list_names(balancer)
+        return names if self._backends is None else filter(self._backends.__contains__, names)

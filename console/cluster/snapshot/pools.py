@@ -9,6 +9,7 @@ from typing import ClassVar
 from msgspec import field
 from msgspec.structs import replace
 
+from console.base.values.identity_cache import index_by_name
 from console.base.values.immutable import Immutable, Uncompared, list_compared_fields
 from console.base.values.text import sanitize
 from console.cluster.snapshot.bypass import Bypass
@@ -576,7 +577,7 @@ class Balancer(Immutable, kw_only=True):
         return self.accepts_clients and (self.failover is None or self.failover.can_take_over)
 
     def find_backend(self, backend: str) -> Backend | None:
-        return next((pool for pool in self.pools if pool.name == backend), None)
+        return index_by_name(self.pools).get(backend)
 
     @property
     def has_free_slots(self) -> bool:

@@ -5,6 +5,7 @@ from enum import StrEnum
 
 from msgspec import field
 
+from console.base.values.identity_cache import index_by_name
 from console.base.values.immutable import Immutable, Uncompared
 from console.base.values.reason import ReasonCode, classify
 from console.cluster.snapshot.outcomes import AnswerCounters, Fault, Traffic
@@ -107,7 +108,7 @@ class BalancerFacts(Immutable, kw_only=True):
 
     def find_backend(self, name: str) -> Route | None:
         """The backend of that name, or None."""
-        return next((backend for backend in self.backends if backend.name == name), None)
+        return index_by_name(self.backends).get(name)
 
 
 class ProbeFailure(StrEnum):

@@ -216,15 +216,19 @@ class PluginInstances(Immutable, kw_only=True):
     """The masked difference of each file that a runbook would copy, by the marks of its two versions."""
 
     @classmethod
-    def from_file(cls, file: ClusterFile) -> PluginInstances:
-        """Make every plugin that the file names; connects to nothing yet. Raises ClusterFileError."""
+    def from_file(cls, file: ClusterFile, first: PluginInstances | None = None) -> PluginInstances:
+        """Make every plugin that the file names; connects to nothing yet. Raises ClusterFileError.
+
+        `first` is the result of `make_first_plugins`, if the caller has it already.
+        """
         table = file.table
-        shells = PluginFactory(file).make_optional("shell", table.shell)
+        first = first or make_first_plugins(file)
+        shells = first.shells
         factory = PluginFactory(file, shells)
         health = factory.make_optional("health", table.health)
         copies = {get_journal_copy_name(copy): copy for copy in table.journal}
         return cls(
-            balancers=factory.make_balancers(),
+            balancers=first.balancers,
             replica_set=factory.make_optional("replica_set", table.replica_set, table.name),
             health=health,
             installation_readers=factory.make_installation_readers(health),
@@ -345,6 +349,13 @@ class PluginInstances(Immutable, kw_only=True):
             self.journal_copies,
         )
         return [self.replica_set, *(port for group in groups for port in group.values())]
+
+
+def make_first_plugins(file: ClusterFile) -> PluginInstances:
+    """Make only the load balancers, and the shells that they use. Raises ClusterFileError."""
+    shells = PluginFactory(file).make_optional("shell", file.table.shell)
+    balancers = PluginFactory(file, shells).make_balancers()
+    return PluginInstances(balancers=balancers, shells=shells, shell_name_by_node=file.shell_hosts_by_node)
 
 
 def _get_node_plugin[ProtocolT](plugins: Mapping[str, ProtocolT], node: str, key: str) -> ProtocolT:

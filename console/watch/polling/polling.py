@@ -14,6 +14,7 @@ from console.base.system.tasks import RESTART_DELAY_S, TaskOwner, report_failure
 from console.base.system.waiting import POLL_INTERVAL_S, wait_until
 from console.base.values.freshness import MAX_OBSERVATION_AGE_S, is_not_read_yet
 from console.base.values.reason import ReasonCode, classify
+from console.cluster.availability.meter import MIN_INTERVAL_S
 from console.cluster.availability.requests import has_undecided_refusals
 from console.cluster.availability.scattered_errors import MAX_SAMPLE_S, choose_sample_s
 from console.cluster.availability.visibility import is_only_write_probe_late, list_outdated_nodes
@@ -97,6 +98,7 @@ class Poller:
         self._first_read_s: float | None = None
         self._refreshed_s = -math.inf
         """When the latest refresh began."""
+        self._rates_began_s = -math.inf
         self._tasks = TaskOwner()
         self._view_stored = asyncio.Event()
         self._state_changed = asyncio.Event()
@@ -158,9 +160,9 @@ class Poller:
             for prober in plugins.probers
         ]
         self._failover = FailoverSources(plugins.failover_plugins, intervals.balancers_s, self._activity)
-        self._readers = InspectionReaders(plugins, self._store.layout.nodes, self.snapshot, self.read_installations)
+        self._readers = InspectionReaders(plugins, self._store.layout.nodes, self.observe, self.read_installations)
         self._sources += [*self._probes, *self._failover.sources]
-        self._standbys = StandbySource(plugins, self._store, intervals.probes_s, self.snapshot, self._stalls)
+        self._standbys = StandbySource(plugins, self._store, intervals.probes_s, self.observe, self._stalls)
         if self._standbys.prober.has_work:
             self._sources.append(self._standbys)
         stagger_reads(self._sources, self._probes)
@@ -170,7 +172,7 @@ class Poller:
         tasks = self._tasks
         for source in self._sources:
             tasks.keep_running(f"reading {source.name}", partial(self._poll, source))
-        tasks.repeat("resolving host names", self._resolve_hosts_again, DNS_INTERVAL_S)
+        tasks.repeat("resolving host names", self._resolve_hosts, DNS_INTERVAL_S)
         tasks.keep_running("detecting suspensions", self._detect_suspension)
         self.inspector.open()
         if self._replica_set:
@@ -205,16 +207,26 @@ class Poller:
 
     def snapshot(self) -> Snapshot:
         """The present snapshot, ages included. A read that is overdue is judged like one that has timed out."""
-        snapshot = self._make_snapshot()
+        return self._make_checked_snapshot(with_findings=True)
+
+    def observe(self) -> Snapshot:
+        """The present snapshot without findings and "can lose", which are most of the work for one.
+
+        It is for readers of states and counters, such as the loops of a run.
+        """
+        return self._make_checked_snapshot(with_findings=False)
+
+    def _make_checked_snapshot(self, *, with_findings: bool) -> Snapshot:
+        snapshot = self._make_snapshot(with_findings=with_findings)
         is_overdue = not snapshot.console_state.is_cpu_starved and list_outdated_nodes(snapshot)
         if is_overdue and self._stalls.explains_timeout(time.monotonic() - self._store.layout.stale_after_s):
-            return self._make_snapshot()
+            return self._make_snapshot(with_findings=with_findings)
         return snapshot
 
-    def _make_snapshot(self) -> Snapshot:
+    def _make_snapshot(self, *, with_findings: bool) -> Snapshot:
         self._store.set_console_state(self._stalls.tick())
         with self._stalls.time_computation():
-            return self._store.make_snapshot(time.monotonic(), datetime.now(UTC))
+            return self._store.make_snapshot(time.monotonic(), datetime.now(UTC), with_findings=with_findings)
 
     @property
     def samples(self) -> tuple[Sample, ...]:
@@ -255,14 +267,16 @@ class Poller:
 
     async def read_standbys(self) -> Snapshot:
         """Test now whether the load balancers would serve the clients of their virtual addresses."""
-        return await self._read([self._standbys]) if self._standbys.prober.has_work else self.snapshot()
+        if self._standbys.prober.has_work:
+            await self._read([self._standbys])
+        return self.snapshot()
 
     async def read_probes(self) -> None:
         await self._read(self._probes)
 
     def forget_state_lost_on_reload(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
-        app = self.snapshot().find_app_server(server)
+        app = self.observe().find_app_server(server)
         self._store.forget_states_lost_on_reload([get_pool_member_key(entry) for entry in app.entries] if app else [])
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
@@ -311,6 +325,13 @@ class Poller:
     async def refresh(
         self, *, background: bool = True, nodes: Collection[str] = (), extras: ExtraReads = ExtraReads.ALL
     ) -> Snapshot:
+        """The snapshot after `read_sources`."""
+        await self.read_sources(background=background, nodes=nodes, extras=extras)
+        return self.snapshot()
+
+    async def read_sources(
+        self, *, background: bool = True, nodes: Collection[str] = (), extras: ExtraReads = ExtraReads.ALL
+    ) -> None:
         """Read every source again, within REFRESH_TIMEOUT_S.
 
         Services and sizes are read only for the given nodes and those that share their services, because each read
@@ -330,10 +351,9 @@ class Poller:
         self.has_been_refreshed = True
         self._refreshed_s = time.monotonic()
         only_states = not background and self._concerns_no_member(nodes)
-        snapshot = await self._read([*due, *self._failover.request_full_reads(nodes)], only_states=only_states)
+        await self._read([*due, *self._failover.request_full_reads(nodes)], only_states=only_states)
         if sources is not self._sources or nodes != self._store.add_service_peers(nodes):
-            return await self.refresh(background=background, nodes=nodes, extras=extras)
-        return snapshot
+            await self.read_sources(background=background, nodes=nodes, extras=extras)
 
     async def read_installations(self) -> None:
         """Read the files of all application servers again."""
@@ -351,8 +371,19 @@ class Poller:
         nodes: Collection[str] = (),
         extras: ExtraReads = ExtraReads.ALL,
         other_reads: Iterable[Coroutine[Any, Any, None]] = (),
-        is_refreshed: bool = False,
     ) -> Snapshot:
+        """The snapshot after `read_side_by_side`."""
+        await self.read_side_by_side(*questions, nodes=nodes, extras=extras, other_reads=other_reads)
+        return self.snapshot()
+
+    async def read_side_by_side(
+        self,
+        *questions: Question | None,
+        nodes: Collection[str] = (),
+        extras: ExtraReads = ExtraReads.ALL,
+        other_reads: Iterable[Coroutine[Any, Any, None]] = (),
+        is_refreshed: bool = False,
+    ) -> None:
         """Read inspections and states side by side, with results as recent as if one had followed the other.
 
         The inspections are repeated if they began with outdated states. The states are read again if they have had to
@@ -360,19 +391,19 @@ class Poller:
 
         With `is_refreshed`, the states have just been read, and only the further readings for rates may be missing.
         """
-        assumed = _summarize_states(self.snapshot())
+        assumed = _summarize_states(self.observe()) if any(questions) else None
+        read_again = partial(self.refresh, background=False, nodes=nodes, extras=extras)
 
         async def read_states() -> float:
-            await (self.read_rates() if is_refreshed else self.refresh(background=False, nodes=nodes, extras=extras))
+            await (self.read_rates() if is_refreshed else read_again())
             return time.monotonic()
 
         read_s, _ = await run_together(read_states(), run_together(self.inspector.read_all(questions), *other_reads))
-        snapshot = self.snapshot()
-        if any(questions) and _summarize_states(snapshot) != assumed:
+        if any(questions) and _summarize_states(self.observe()) != assumed:
             await self.inspector.read_all(questions)
         elif time.monotonic() - read_s < MEMBER_POLL_INTERVAL_S:
-            return snapshot
-        return await self.refresh(background=False, nodes=nodes, extras=extras)
+            return
+        await read_again()
 
     def forget_kept_answers(self) -> None:
         """For a new plan: its tests and the rules of sudo are read again."""
@@ -398,7 +429,7 @@ class Poller:
     async def _read_stamp(self, question: Question) -> object:
         if not supports(self.plugins.shells, KeepsAnswers):
             return None
-        snapshot = self.snapshot()
+        snapshot = self.observe()
         stamps = await read_question_stamps(self.plugins, snapshot, question)
         return (stamps, _summarize_states(snapshot)) if stamps else None
 
@@ -420,7 +451,7 @@ class Poller:
         due = [s for s in self._sources if s.provides_balancer_counters or self._is_needed_by_change(s)]
         for source in due:
             source.request_read()
-        if self.snapshot().find_app_server(node) is None:
+        if self.observe().find_app_server(node) is None:
             self._members_requested.set()
         with suppress(TimeoutError):
             async with asyncio.timeout(POLL_INTERVAL_S):
@@ -431,14 +462,21 @@ class Poller:
         """Up to which second of the monotonic clock the totals include the requests of every load balancer."""
         return min(map(self._store.get_counted_until_s, self.plugins.balancers), default=math.inf)
 
-    async def refresh_with_rates(self, nodes: Collection[str] = (), *, extras: ExtraReads = ExtraReads.ALL) -> Snapshot:
-        await self.refresh(nodes=nodes, extras=extras)
-        return await self.read_rates()
+    async def refresh_with_rates(self, nodes: Collection[str] = (), *, extras: ExtraReads = ExtraReads.ALL) -> None:
+        await self.read_sources(nodes=nodes, extras=extras)
+        await self.read_rates()
 
-    async def read_rates(self) -> Snapshot:
+    def begin_rates(self, views: Collection[BalancerView], read_s: float) -> None:
+        """Before the first read: let the rates count from these earlier readings of all load balancers."""
+        for view in views:
+            self._store.begin_rates(view, read_s)
+            self._rates_began_s = read_s
+
+    async def read_rates(self) -> None:
         """After a refresh in the first seconds: read the counters again until the state of the service is known."""
-        read_s = self._refreshed_s
-        snapshot = self.snapshot()
+        is_first_interval = self._refreshed_s - self._rates_began_s < MIN_INTERVAL_S
+        read_s = self._rates_began_s if is_first_interval else self._refreshed_s
+        snapshot = self.observe()
         self._first_read_s = self._first_read_s or time.monotonic()
         while (
             snapshot.availability.needs_more_readings and time.monotonic() < self._first_read_s + RATE_SAMPLE_TIMEOUT_S
@@ -446,13 +484,16 @@ class Poller:
             self._probe_notes.request_first_read()
             await asyncio.sleep(read_s + RATE_SAMPLE_INTERVAL_S - time.monotonic())
             read_s = time.monotonic()
-            snapshot = await self._read_sample()
-        return await self.read_standbys() if self._standbys.has_missed_host(snapshot) else snapshot
+            await self._read_sample()
+            snapshot = self.observe()
+        if self._standbys.has_missed_host(snapshot):
+            await self.read_standbys()
 
     def has_undecided_errors(self) -> bool:
         """Whether clients get errors or refusals that are no fault yet, perhaps because readings have just begun."""
-        availability = self.snapshot().availability
-        is_doubted = has_undecided_refusals(self.snapshot())
+        snapshot = self.observe()
+        availability = snapshot.availability
+        is_doubted = has_undecided_refusals(snapshot)
         sample_s = MAX_SAMPLE_S if is_doubted else choose_sample_s(availability.requests.totals)
         end_s = (self._first_read_s or 0.0) + sample_s
         return not availability.is_failing and time.monotonic() < end_s
@@ -462,8 +503,8 @@ class Poller:
             await asyncio.sleep(RATE_SAMPLE_INTERVAL_S)
             await self._read_sample()
 
-    async def _read_sample(self) -> Snapshot:
-        return await self._read([s for s in self._sources if s in self._probes or not (s.background or s.node)])
+    async def _read_sample(self) -> None:
+        await self._read([s for s in self._sources if s in self._probes or not (s.background or s.node)])
 
     def use_recorded_snapshot(self, recorded: Snapshot) -> None:
         self._store.put_recorded_snapshot(recorded, time.monotonic())
@@ -472,7 +513,7 @@ class Poller:
         """Read now what the replica set remembers."""
         await self._set_history.read()
 
-    async def _read(self, due: list[PolledSource], *, only_states: bool = False) -> Snapshot:
+    async def _read(self, due: list[PolledSource], *, only_states: bool = False) -> None:
         start_s = time.monotonic()
         for source in due:
             source.request_read()
@@ -480,7 +521,7 @@ class Poller:
         with suppress(TimeoutError):
             async with asyncio.timeout(REFRESH_TIMEOUT_S):
                 await run_together(self._read_members(only_states=only_states), self._wait_for_reads(start_s, due))
-        return await self._resolve_snapshot()
+        await self._resolve_hosts(max_age_s=0.0)
 
     def record_planning(self, node: str, extras: ExtraReads = ExtraReads.ALL, *, was_read: bool = False) -> None:
         """Note that a change of that node is being planned: read what the plan relies on now, and then often."""
@@ -658,17 +699,10 @@ class Poller:
             interval_s=MEMBER_POLL_INTERVAL_S,
         )
 
-    async def _resolve_hosts_again(self) -> None:
-        if list_hosts_to_resolve(self._store.get_recent_snapshot(time.monotonic(), DNS_INTERVAL_S)):
-            await self._resolve_snapshot()
-
-    async def _resolve_snapshot(self) -> Snapshot:
-        """The present snapshot; host names are resolved first if a node cannot be identified without them."""
-        snapshot = self.snapshot()
-        if hosts := list_hosts_to_resolve(snapshot):
+    async def _resolve_hosts(self, max_age_s: float = DNS_INTERVAL_S) -> None:
+        """Resolve host names if a node cannot be identified without them, in a snapshot of at most this age."""
+        if hosts := list_hosts_to_resolve(self._store.get_recent_snapshot(time.monotonic(), max_age_s)):
             await self._put(await resolve_hosts(hosts), time.monotonic())
-            return self.snapshot()
-        return snapshot
 
     async def _poll(self, source: PolledSource) -> None:
         async for view, start_s in source.poll(self._get_interval_s):

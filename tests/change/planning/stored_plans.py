@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
 from console.change.planning.plan_storage import index_classes_by_tag
-from console.change.planning.registry import ACTIONS
+from console.change.planning.registry import find_action
 from console.change.values.operation import Operation, Wait
 from console.change.values.plan import Plan
 from console.change.values.proof import Proof
@@ -47,5 +47,6 @@ def built(kind: type[Any]) -> Any:
 
 
 def plan_with(**parts: Any) -> Plan:
-    base = ACTIONS[0].make_plan(calm(), "app2", ACTIONS[0].parse_parameters({}))
+    drain = find_action("drain")
+    base = drain.make_plan(calm(), "app2", drain.parse_parameters({}))
     return replace(base, steps=(replace(base.steps[0], **parts),))

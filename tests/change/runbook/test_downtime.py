@@ -225,13 +225,13 @@ def test_a_file_cannot_have_a_downtime_without_its_question(stage: str, error: s
 async def test_only_checks_answers_and_the_plan_read_all_hosts_during_the_downtime(tmp_path: Path) -> None:
     reads = []
     async with open_site(tmp_path) as session:
-        refresh = session.poller.refresh
+        refresh = session.poller.read_sources
 
         async def count(*, background: bool = True, nodes: tuple[str, ...] = (), **options: object) -> object:
             if background and not list_ready_servers():
                 reads.append(nodes)
             return await refresh(background=background, nodes=nodes, **options)
 
-        with patch.object(session.poller, "refresh", count):
+        with patch.object(session.poller, "read_sources", count):
             await run_until(session, "return to service (app2)")
     assert reads == [(), (), ("app1",), ("app2",), ("app3",), (), (), ("app1",)]

@@ -1,5 +1,7 @@
 """Reading and changing server lines in the text of haproxy.cfg."""
 
+from unittest.mock import patch
+
 import pytest
 
 from console.base.values.text import sanitize
@@ -225,3 +227,13 @@ def test_lines_of_several_backends_change_in_one_go() -> None:
         change("server x 10.0.0.1:81 weight 5", "server x 10.0.0.1:81 weight 7", "x", "b"),
     ]
     assert apply_changes(text, changes) == "backend a\nlisten b\n server x 10.0.0.1:81 weight 7\n"
+
+
+def test_the_lines_of_many_backends_are_changed_after_one_parse() -> None:
+    def make_files(state: str) -> list[SourceFile]:
+        return [SourceFile("haproxy.cfg", "".join(f"backend b{n}\n server a 10.0.0.1:80{state}\n" for n in range(50)))]
+
+    changes = [LineChange(f"b{n}", "a", "server a 10.0.0.1:80", "server a 10.0.0.1:80 disabled") for n in range(50)]
+    with patch.object(server_lines, "parse_backends", wraps=server_lines.parse_backends) as parse:
+        assert server_lines.apply_changes(make_files(""), changes) == make_files(" disabled")
+    assert parse.call_count == 1

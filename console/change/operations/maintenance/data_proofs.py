@@ -111,6 +111,7 @@ class MemberResynced(Immutable, Proof, tag="MemberResynced"):
     """A member has copied all data and caught up; until then the result shows the progress."""
 
     waits_for_copy = True
+    quotes_findings = True
     member: str
 
     @property

@@ -54,6 +54,7 @@ class MemberSynced(Immutable, Proof, tag="Synced"):
     """A member has finished its initial sync, is SECONDARY and has caught up."""
 
     waits_for_copy = True
+    quotes_findings = True
     member: str
     address: str
 

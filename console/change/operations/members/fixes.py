@@ -1,10 +1,10 @@
 """The step that a refusal names when members are not in the state that its plan needs."""
 
 from console.change.operations.pools.fixes import describe_connection_fix
-from console.cluster.findings.sync_progress import is_syncing
 from console.cluster.replication.reachability import find_broken_links, is_seen_up, is_unreachable_by_all
 from console.cluster.replication.successors import list_up_to_date_members
 from console.cluster.snapshot import Member, MemberState, ReplicaSet
+lazy from console.cluster.findings.sync_progress import is_syncing
 
 NETWORK_FIX = "repair the network between the members first"
 UNREAD_FIX = "try again; if this stays, `watchkeeper config test` shows what cannot be read"

@@ -14,11 +14,11 @@ from console.base.values.duration import format_rounded_duration
 from console.base.values.reason import ReasonCode, classify
 from console.base.values.text import join_names
 from console.change.values.proof import ProofResult, is_outdated, make_no_data_result
-from console.cluster.findings.steps import describe_disk_repair, has_full_data_disk
-from console.cluster.findings.sync_progress import describe_sync, explain_standstill, is_syncing
 from console.cluster.replication.reachability import find_members_with_wrong_key, is_unreachable_by_all
 from console.cluster.replication.successors import MAX_CAUGHT_UP_LAG_S
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Snapshot
+lazy from console.cluster.findings.steps import describe_disk_repair, has_full_data_disk
+lazy from console.cluster.findings.sync_progress import describe_sync, explain_standstill, is_syncing
 
 RESTART_GRACE_S = 15.0
 """How long a fault must last, so that a restart of the member does not end the wait."""

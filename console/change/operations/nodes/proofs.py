@@ -9,7 +9,6 @@ from console.change.operations.members.sync_wait import evaluate_unplanned_sync
 from console.change.values.evaluation import evaluate_checks, evaluate_health
 from console.change.values.proof import Proof, ProofResult, is_outdated, make_no_data_result
 from console.cluster.fault_tolerance.site_numbers import measure_redundancy
-from console.cluster.findings.sync_progress import is_syncing
 from console.cluster.prediction import simulate_member_down
 from console.cluster.replication.arbiters import stops_only_majority_writes
 from console.cluster.replication.reachability import is_unreachable_by_all
@@ -28,6 +27,7 @@ from console.cluster.snapshot import (
 )
 from console.cluster.snapshot.node import format_size
 from console.cluster.snapshot.questions import StopQuestion
+lazy from console.cluster.findings.sync_progress import is_syncing
 
 MAX_NAMED_PROCESSES = 3
 
@@ -150,6 +150,7 @@ class ServerRestarted(Immutable, Proof, tag="Restarted"):
 class MemberCaughtUp(Immutable, Proof, tag="Replicates"):
     """A member is SECONDARY or PRIMARY again and has caught up; an arbiter is ARBITER."""
 
+    quotes_findings = True
     member: str
 
     @property
@@ -176,6 +177,7 @@ class MemberCaughtUp(Immutable, Proof, tag="Replicates"):
 class MemberRejoined(Immutable, Proof, tag="Rejoined"):
     """A member takes part in the replica set again, however far behind it is."""
 
+    quotes_findings = True
     member: str
 
     @property

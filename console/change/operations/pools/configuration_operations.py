@@ -1,6 +1,6 @@
 """Changes of the load balancers' configuration, so that runtime changes survive a reload, and when they are needed."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from msgspec import field
 from msgspec.structs import replace
@@ -74,8 +74,9 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
 
     def predict_snapshot(self, snapshot: Snapshot) -> Snapshot:
         written = {edit.location for edit in self.edits if edit.before is None}
+        snapshot = _predict_written_weights(snapshot, self.edits)
         for edit in self.edits:
-            snapshot = _predict_line(_predict_written_weight(snapshot, edit), edit)
+            snapshot = _predict_line(snapshot, edit)
             if edit.after is None:
                 snapshot = mark_server_missing(snapshot, edit.location, missing=False)
         return update_pool_members(
@@ -90,16 +91,15 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
         return changes
 
 
-def _predict_written_weight(snapshot: Snapshot, edit: LineEdit) -> Snapshot:
-    """The snapshot in which the configuration has the running weight of the entry, if the edit writes that."""
-    location = edit.location
-    backend = snapshot.find_backend(location.balancer, location.backend)
-    line = backend.line_written(location.server) if backend else None
-    if line is None:
-        return snapshot
+def _predict_written_weights(snapshot: Snapshot, edits: Iterable[LineEdit]) -> Snapshot:
+    """The snapshot in which the configuration has the running weight of each entry whose edit writes that."""
+    new_lines = {(edit.location, edit.after) for edit in edits}
+    locations = {location for location, _ in new_lines}
 
     def write_weight(key: BackendServer, entry: PoolMember) -> PoolMember:
-        is_written = key == location and edit.after == line.format_with_weight(entry.weight)
+        backend = snapshot.find_backend(key.balancer, key.backend) if key in locations else None
+        line = backend.line_written(key.server) if backend else None
+        is_written = line is not None and (key, line.format_with_weight(entry.weight)) in new_lines
         return replace(entry, written_weight=entry.weight) if is_written else entry
 
     return update_pool_members(snapshot, write_weight)

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from console.base.values.freshness import UNLISTED_REASON, is_not_read_yet
 from console.base.values.reason import ReasonCode, classify
-from console.cluster.findings.steps import describe_missing_clients_fix, list_unrepaired_servers
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.serving import ServerEntry
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, ServiceState, Snapshot
+lazy from console.cluster.findings.steps import describe_missing_clients_fix, list_unrepaired_servers
 
 MAX_SUGGESTED_SERVERS = 3
 """The maximum number of servers that a refusal suggests to put back."""

@@ -11,6 +11,7 @@ from typing import ClassVar
 from msgspec import field
 from msgspec.structs import replace
 
+from console.base.values.identity_cache import cache_by_identity
 from console.base.values.immutable import Immutable, Uncompared
 from console.base.values.text import join_names
 from console.change.values.operation import Operation
@@ -340,9 +341,14 @@ class RemoveSavedStates(Immutable, Operation, tag="RemoveSavedStates"):
 
 def find_pool_member(snapshot: Snapshot, entry: BackendServer) -> PoolMember | None:
     """The latest data on a server in a backend; None if it is not there."""
-    entries = (pool for server in snapshot.app_servers for pool in server.entries)
-    wanted = (entry.balancer, entry.backend, entry.server)
-    return next((pool for pool in entries if (pool.balancer, pool.backend, pool.server) == wanted), None)
+    return _index_pool_members(snapshot.app_servers).get((entry.balancer, entry.backend, entry.server))
+
+
+@cache_by_identity
+def _index_pool_members(servers: tuple[AppServer, ...]) -> dict[tuple[str, str, str], PoolMember]:
+    """Return the entries by their place. Of several in one place, the first counts."""
+    entries = [entry for server in servers for entry in server.entries]
+    return {(entry.balancer, entry.backend, entry.server): entry for entry in reversed(entries)}
 
 
 def update_pool_members(
