@@ -28,7 +28,7 @@ class ProofEvaluator:
         exits: ServiceExitDetector | None = None,
     ) -> None:
         self.service_exited = False
-        """In the last evaluation."""
+        """Whether the last evaluation has found that the service has exited."""
         self._proof = proof
         self._cluster = cluster
         self._began_s = began_s

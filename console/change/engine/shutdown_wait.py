@@ -56,7 +56,7 @@ class ShutdownWait:
         return member if clients and is_worth_shortening(clients.shutdown_wait_s) else None
 
     async def shorten(self, number: int, member: Member) -> None:
-        """Apply rules 1 to 3 before the step `number`. Raises LockLost or JournalError."""
+        """Shorten the wait before the step `number`, if rules 1 to 3 allow it. Raises LockLost or JournalError."""
         former_s = await self._read_needless_wait_s(self._run.plan.steps[number - 1].op.stopped_service, member)
         if former_s is None or self._run.stopped_by:
             return
@@ -75,7 +75,7 @@ class ShutdownWait:
             await self._run.emit(EventKind.STEP_STARTED, None, message)
 
     async def restore_own(self) -> str | None:
-        """Apply rule 4 to this run; return a sentence on a wait that stays short. Raises JournalError."""
+        """Restore the wait that this run shortened; return a sentence if it stays short. Raises JournalError."""
         if not any(step.op.stopped_service for step in self._run.plan.steps):
             return None
         state = find_run(self._cluster.journal.read_run(self._run.id), self._run.id)
@@ -95,7 +95,7 @@ class ShutdownWait:
         return None
 
     async def _send_former_value(self, op: SetShutdownWait) -> None:
-        """Raises Refused, LockLost or JournalError."""
+        """Send the operation that restores the wait. Raises Refused, LockLost or JournalError."""
         message = f"restore the wait of {op.member} at shutdown to {op.wait_s:g} s"
         intent = events.ShutdownWaitIntent(message=message, command=op.format_command(self._cluster.plugins))
         answer = await self._sender.send_beside_step(None, op, intent)
@@ -127,7 +127,7 @@ class ShutdownWait:
         return clients.shutdown_wait_s if is_worth_shortening(clients.shutdown_wait_s) else None
 
     async def _do_clients_read_from_secondaries(self) -> bool:
-        """Rule 2. Raises Refused."""
+        """Whether any client reads from a secondary (rule 2). Raises Refused."""
         plugin = require_plugin(self._cluster.plugins)
         members = self._cluster.poller.observe().replica_set.members
         target = self._run.plan.target

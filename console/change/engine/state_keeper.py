@@ -35,12 +35,12 @@ class StateKeeper(OperationSender):
         self.has_restored_state = False
         self._confirmed: ConfirmedStates | None = None
         self._pool_lock = asyncio.Lock()
-        """An older state must not arrive after that of the next step."""
+        """Held while states are sent: an older state must not arrive after that of the next step."""
         self._retry_at_s = 0.0
 
     @asynccontextmanager
     async def keep_states(self) -> AsyncIterator[None]:
-        """A command that is on its way at the end of the block is completed."""
+        """Restore lost states during this block. A command that is on its way at its end is completed."""
         self._confirmed = ConfirmedStates(self._cluster.poller.observe(), self._run.plan.target)
         async with TaskOwner() as tasks:
             tasks.repeat("restoring states after a reload", self._restore, CHECK_INTERVAL_S)
@@ -60,7 +60,7 @@ class StateKeeper(OperationSender):
             return answer
 
     async def _restore(self) -> None:
-        """The plans for a load balancer restore its states themselves."""
+        """Set the states again that a reload has ended. The plans for a load balancer restore its states themselves."""
         if self._confirmed is None or self._run.is_in_background or time.monotonic() < self._retry_at_s:
             return
         target = self._run.plan.target
