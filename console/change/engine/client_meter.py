@@ -10,10 +10,12 @@ from msgspec.structs import replace
 
 from console.base.system.tasks import TaskOwner, report_failure
 from console.base.system.waiting import wait_until
+from console.change.engine.election_watch import have_servers_found_primary
 from console.change.engine.run import Run
 from console.change.engine.slowdown_meter import SlowdownMeter
 from console.change.values.client_impact import ClientImpact, compare_readings, read_service
 from console.change.values.events import Event
+from console.cluster.availability.proved_service import is_service_proved
 from console.cluster.availability.requests import explain_impossible_service
 from console.cluster.snapshot import Snapshot, SuccessState
 from console.watch.polling.polling import Poller
@@ -27,6 +29,7 @@ ELECTION_ERROR_DELAY_S = 2.0
 """A driver notices a step-down with its next request to the old Primary, so errors follow its proof.
 
 The later steps run during this time. The result waits for the rest, because "none failed" would be wrong without it.
+That wait ends early when every server has found the new Primary (election_watch.py).
 """
 
 
@@ -68,6 +71,7 @@ class _ClientMeter:
         self._run = run
         self._poller = poller
         self._before = read_service(poller.observe())
+        self._first_snapshot = poller.observe()
         self._longest_wait_s = 0.0
         self._outage = ""
         self._writes = _WriteMeter(poller.observe())
@@ -93,19 +97,33 @@ class _ClientMeter:
         proved_s = _get_monotonic_time_s(run.events[-1])
         await wait_until(lambda: not self._writes.are_failing(self._poller.observe()), WRITE_RECOVERY_DELAY_S)
         impact = await self.read()
+        end_s = proved_s
         # A short run can end before the totals include any of its requests.
         if impact.has_traffic or (impact.requests is not None and self._poller.observe().load.requests_per_s):
-            end_s = proved_s
             if run.since_effect and run.since_effect.has_proved_service(self._poller.observe()):
                 end_s = run.since_effect.counted_from_s  # no request has failed since
-            if impact.election:  # the successes of busy workers say nothing about the driver of an idle one
-                end_s = max(end_s, _get_monotonic_time_s(_find_election_proof(run)) + ELECTION_ERROR_DELAY_S)
-            await wait_until(
-                lambda: self._poller.counted_until_s >= end_s or run.stopped_by or run.stopped_by_guard,
-                end_s + COUNTER_DELAY_S - time.monotonic(),
-            )
+            await self._wait_until_counted(end_s, impact)
             impact = await self.read()
-        return replace(impact, write_gap_s=run.find_write_gap_s(proved_s), proof_note=run.client_proof_note)
+        return replace(impact, write_gap_s=run.find_write_gap_s(end_s), proof_note=run.client_proof_note)
+
+    async def _wait_until_counted(self, end_s: float, impact: ClientImpact) -> None:
+        """Wait until the totals include the requests up to this second, and the late errors of an election."""
+        run = self._run
+        late_end_s = end_s
+        if impact.election:
+            late_end_s = max(end_s, _get_monotonic_time_s(_find_election_proof(run)) + ELECTION_ERROR_DELAY_S)
+
+        async def is_counted() -> bool:
+            if self._poller.counted_until_s >= late_end_s or run.stopped_by or run.stopped_by_guard:
+                return True
+            if not impact.election or run.since_effect is None:
+                return False
+            # The totals follow the counters by up to a second. That matters only if these have counted a failure.
+            has_nothing_to_add = impact.has_traffic and is_service_proved(self._first_snapshot, self._poller.observe())
+            is_complete = has_nothing_to_add or self._poller.counted_until_s >= end_s
+            return is_complete and await have_servers_found_primary(self._poller, run.since_effect)
+
+        await wait_until(is_counted, late_end_s + COUNTER_DELAY_S - time.monotonic())
 
 
 def _find_election_proof(run: Run) -> Event:

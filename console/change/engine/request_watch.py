@@ -15,14 +15,15 @@ class RequestWatch:
         self.began_s = time.monotonic()
         self.counted_from_s = self.began_s
         """The time of the first counters that were read after it began, by the monotonic clock."""
+        self.first_snapshot: Snapshot | None = None
+        """The cluster with those counters."""
         self._poller = poller
-        self._first: Snapshot | None = None
         poller.request_counter_reads()
 
     def has_proved_service(self, snapshot: Snapshot) -> bool:
         """Whether enough of them have succeeded. Call this for each new snapshot."""
-        if self._first:
-            return is_service_proved(self._first, snapshot)
+        if self.first_snapshot:
+            return is_service_proved(self.first_snapshot, snapshot)
         self._look_for_first_counters()
         return False
 
@@ -30,5 +31,5 @@ class RequestWatch:
         since_s = time.monotonic() - self.began_s  # before the snapshot, so that no earlier reading passes as new
         snapshot = self._poller.observe()
         if not any(is_outdated(each.age_s, since_s) for each in snapshot.balancers if each.health is Health.UP):
-            self._first = snapshot
+            self.first_snapshot = snapshot
             self.counted_from_s = time.monotonic()

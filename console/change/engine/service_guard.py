@@ -5,7 +5,8 @@ accepted that harm, or the remaining work restores service. `cluster/availabilit
 
 1. After each step, the run waits until the counters can show its effect, and then compares. That wait ends as soon
    as enough requests have succeeded (`cluster/availability/proved_service.py`). A step that only waits or writes files
-   has no effect of its own, so it runs during the wait for the step before it.
+   has no effect of its own, so it runs during the wait for the step before it. A drain and the maintenance after it
+   share one wait.
 2. While the proof of a step is awaited, worse service fails the step, if it has a rollback and can be the cause
    (responsibility.py). A step that returns a node to service fails only if that node has a fault itself.
 3. An announced interruption, such as an election, is tolerated until service has recovered, and at most for
@@ -27,6 +28,7 @@ before it stops app2. The same errors right after the step-down of `restart db1`
 """
 
 import time
+from collections.abc import Sequence
 from math import inf
 
 from console.base.system.waiting import wait_until
@@ -37,6 +39,7 @@ from console.change.engine.responsibility import can_have_caused_failure
 from console.change.engine.run import Run
 from console.change.operations.nodes.node_state import is_down
 from console.change.operations.pools.proofs import ServesTraffic
+from console.change.operations.pools.session_wait import NoSessions
 from console.change.planning.registry import find_action
 from console.change.values.action import DOWNTIME_PARAMETER
 from console.change.values.operation import Operation
@@ -214,18 +217,19 @@ class ServiceGuard:
         if op.causes_election or op.stopped_service:  # clients notice these at the end of the step
             began_s = time.monotonic()
             self._run.since_effect = RequestWatch(self._poller)
-        elif op.affects_clients:
+        elif op.affects_clients and not self._is_proved_by_drain(steps, number):
             self._run.since_effect = self._since_proof
         if self._must_return_node(number) or self.describe_server_failure():
             return ""
         continues_in_next_step = number < len(steps) and not steps[number].op.affects_clients
+        needs_requests = not _is_proved_in_maint(steps[number - 1])
         harm = ""
 
         def is_decided() -> bool:
             nonlocal harm
             snapshot = self._poller.observe()
             harm = self._addresses.find_failure(snapshot) or self.find_regression(snapshot)
-            is_watched = not self._must_wait(snapshot, began_s)
+            is_watched = not self._must_wait(snapshot, began_s, needs_requests=needs_requests)
             return is_watched or bool(harm or self._run.stopped_by or continues_in_next_step)
 
         await wait_until(is_decided, inf)
@@ -268,6 +272,18 @@ class ServiceGuard:
 
         await wait_until(is_decided, inf)
 
+    def _is_proved_by_drain(self, steps: Sequence[Step], number: int) -> bool:
+        """Return whether this step is the maintenance after a drain that requests have proved (rule 1).
+
+        If certain clients can reach a drained server, its maintenance has an effect and a wait of its own.
+        """
+        if number < 2:
+            return False
+        previous, step, *later = steps[number - 2 :]
+        follows_drain = previous.proof.waits_for_sessions and step.op.new_admin_state is Admin.MAINT
+        has_own_wait = any(each.proof.waits_for_sessions for each in later)
+        return follows_drain and not has_own_wait and self.has_proved_service(self._poller.observe())
+
     def _must_return_node(self, done: int | None = None) -> bool:
         """Whether the run only has its node left to return (rule 4).
 
@@ -282,13 +298,13 @@ class ServiceGuard:
             return bool(unsent)
         return any(op.started_service or op.new_admin_state is Admin.READY or op.moves_virtual_address for op in unsent)
 
-    def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
+    def _must_wait(self, snapshot: Snapshot, began_s: float, *, needs_requests: bool) -> bool:
         """Whether it is too early to judge a step (rule 1), or a tolerated interruption still lasts (rule 3).
 
         After a step without an effect on clients, the time counts from the operation before it.
         """
         watch = self._run.since_effect
-        is_proved = self.has_proved_service(snapshot)
+        is_proved = not needs_requests or self.has_proved_service(snapshot)
         delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s and not is_proved else 0.0
         due_s = min(began_s, watch.began_s if watch else inf) + delay_s
         if snapshot.availability.needs_more_readings and not is_outage_confirmed(self._run.plan):
@@ -317,6 +333,14 @@ class ServiceGuard:
             self._overload.add_reading(snapshot, time.monotonic())
         regressions = list_regressions(self._baseline, ServiceOutcomes.from_snapshot(snapshot), ignored)
         return "; ".join(filter(None, (self._overload.overload, *regressions)))
+
+
+def _is_proved_in_maint(step: Step) -> bool:
+    """Return whether this is the wait of a drain whose maintenance has a wait of its own, which then proves both.
+
+    Such a wait has no minimum time. First signs of a fault still hold the maintenance back.
+    """
+    return isinstance(step.proof, NoSessions) and step.proof.precedes_maint and not step.stable_for_s
 
 
 def _gives_full_share(plan: Plan, number: int) -> bool:

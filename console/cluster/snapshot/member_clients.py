@@ -21,6 +21,8 @@ class ConnectedClient(Immutable, kw_only=True):
     application: str = ""
     driver: str = ""
     oldest_connection_id: Uncompared[int] = 0
+    is_logged_in: Uncompared[bool] = False
+    """A driver logs in only where it sends requests; it watches the other members without a login."""
 
 
 class OpenRead(Immutable, kw_only=True):

@@ -91,6 +91,7 @@ def _parse_client(group: Document) -> ConnectedClient:
         application=str(key.get("appName") or ""),
         driver=str(key.get("driver") or ""),
         oldest_connection_id=int(group["oldest_connection_id"] or 0),
+        is_logged_in=any(group["users"]),
     )
 
 

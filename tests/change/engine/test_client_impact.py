@@ -6,9 +6,11 @@ from typing import Any
 from unittest.mock import patch
 
 import pytest
+from msgspec.structs import replace
 
-from console.api import Refused
+from console.api import ConnectedClient, Refused
 from console.base.values.outcome import Outcome
+from console.change.engine.client_meter import ELECTION_ERROR_DELAY_S
 from console.change.engine.run import Confirmation, Run
 from console.change.values.client_impact import ClientImpact, PrimaryChange
 from console.change.values.events import EventKind
@@ -25,6 +27,8 @@ from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 
 pytestmark = pytest.mark.virtual_time
+
+SERVER_CLIENTS = [ConnectedClient(host=name, is_logged_in=True) for name in ("app1", "app2", "app3")]
 
 
 def make_election(gap_s: float | None) -> PrimaryChange:
@@ -97,6 +101,43 @@ async def test_a_few_late_errors_of_a_step_down_are_in_its_result_and_in_the_nex
     lines = capsys.readouterr().out.splitlines()
     assert f"Clients: {counts}" in lines[0]
     assert lines[-1].endswith("done     Step down db1: done")
+
+
+@pytest.mark.parametrize(
+    ("clients", "has_writes", "ends_early"),
+    [
+        (SERVER_CLIENTS, True, True),
+        ([replace(client, host="192.0.2.1", application=client.host) for client in SERVER_CLIENTS], True, True),
+        (SERVER_CLIENTS, False, False),
+        (SERVER_CLIENTS[:2], True, False),
+        ([*SERVER_CLIENTS[:2], replace(SERVER_CLIENTS[2], is_logged_in=False)], True, False),
+    ],
+    ids=["by address", "by application", "no write", "a server is missing", "a server only watches"],
+)
+async def test_the_wait_after_an_election_ends_when_every_server_has_found_the_new_primary(
+    session: Session, world: World, clients: list[ConnectedClient], has_writes: bool, ends_early: bool
+) -> None:
+    world.connected_clients["db2"] += clients
+    world.written_collections = {"shop.orders"} if has_writes else set()
+    async with send_traffic(session, world, lambda _: False):
+        run = step_down(session)
+        proof = await reach(run, 1, EventKind.STEP_VERIFIED)
+        await finish(run)
+    assert ((run.events[-1].at - proof.at).total_seconds() < ELECTION_ERROR_DELAY_S) is ends_early
+    assert "none of" in run.client_impact.describe()
+
+
+async def test_an_error_right_after_an_election_is_counted_although_its_wait_ends_early(
+    session: Session, world: World
+) -> None:
+    world.connected_clients["db2"] += SERVER_CLIENTS
+    world.written_collections = {"shop.orders"}
+    async with send_traffic(session, world, lambda _: False):
+        run = step_down(session)
+        await reach(run, 1)
+        world.add_requests("app1", 1, 1)
+        await finish(run)
+    assert event_to_json(run.events[-1])["clients"]["failed"] == count_entries(world)
 
 
 @pytest.mark.parametrize("does_return", [True, False])

@@ -5,12 +5,14 @@ import time
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
 import pytest
 
 from console.base.system.waiting import POLL_INTERVAL_S
 from console.base.values.outcome import Outcome
+from console.change.engine import precondition
+from console.change.engine.run import Run
 from console.change.engine.service_guard import ERROR_REPORTING_DELAY_S
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
@@ -18,6 +20,7 @@ from console.cluster.snapshot.questions import StopQuestion
 from console.ports.protocols import Refused
 from console.session import Session
 from console.watch.polling.polling import REFRESH_TIMEOUT_S
+from plugins.memory.world import STICKY_BY_BACKEND
 from tests.change.engine.runs import NAMED, reach, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
@@ -107,9 +110,52 @@ async def test_enough_successes_end_the_watch_of_a_step(tmp_path: Path) -> None:
         assert await measure_longest_wait_s(session, "ready") < ERROR_REPORTING_DELAY_S
 
 
+def find_event_time_s(run: Run, step: int, kind: EventKind) -> float:
+    return next(event.at.timestamp() for event in run.events if (event.step, event.kind) == (step, kind))
+
+
+async def test_one_wait_proves_a_drain_and_the_maintenance_after_it(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda _: False, 1, 2.0):
+        run = await start_as_person(session, "restart", "app2")
+        assert await run.wait() is Outcome.DONE
+        drain_s, _, maint_s, _, stop_s = (find_event_time_s(run, step, EventKind.STEP_STARTED) for step in range(1, 6))
+        assert maint_s - drain_s < ERROR_REPORTING_DELAY_S / 2
+        assert stop_s - maint_s > ERROR_REPORTING_DELAY_S - POLL_INTERVAL_S
+
+
+async def test_maintenance_needs_no_second_wait_if_no_client_can_reach_the_drained_server(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(STICKY_BY_BACKEND, "web", False)
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda _: False):
+        run = await start_as_person(session, "restart", "app2")
+        assert await run.wait() is Outcome.DONE
+        assert run.plan.steps[3].op.stopped_service
+        proved_s = find_event_time_s(run, 3, EventKind.STEP_VERIFIED)
+        assert find_event_time_s(run, 4, EventKind.STEP_STARTED) - proved_s < POLL_INTERVAL_S
+
+
+@pytest.mark.parametrize(("session_count", "judged_steps"), [(0, [3, 5]), (1, [2, 3, 5])])
+async def test_a_run_is_judged_before_a_wait_only_if_that_may_last(
+    tmp_path: Path, session_count: int, judged_steps: list[int]
+) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        world.set_sessions("app2", session_count)
+        with patch.object(precondition, "judge_operations", wraps=precondition.judge_operations) as judge:
+            run = await start_as_person(session, "restart", "app2")
+            await reach(run, 2)
+            world.set_sessions("app2", 0)
+            assert await run.wait() is Outcome.DONE
+        assert [run.plan.steps.index(call.args[1][0]) + 1 for call in judge.call_args_list] == judged_steps
+
+
 async def test_few_requests_do_not_end_the_watch_of_a_step(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda _: False, 1, 2.0):
-        assert await measure_longest_wait_s(session, "drain") > ERROR_REPORTING_DELAY_S - 2 * POLL_INTERVAL_S
+        run = await start_as_person(session, "drain", "app2")
+        assert await run.wait() is Outcome.DONE
+        held_at = next(record.at for record in session.journal.read_records() if record.kind == "hold.begun")
+        watched_s = held_at.timestamp() - find_event_time_s(run, 3, EventKind.STEP_STARTED)
+        assert watched_s > ERROR_REPORTING_DELAY_S - 2 * POLL_INTERVAL_S
 
 
 @pytest.mark.parametrize(("count", "interval_s"), [(10, 0.05), (1, 0.5)], ids=["busy", "quiet"])
