@@ -24,9 +24,9 @@ READ_INTERVAL_S = 1.0
 COUNTER_DELAY_S = 1.0
 """The longest wait for the reading that completes the count."""
 WRITE_RECOVERY_DELAY_S = 2.0
-"""Writes may return with the end of the last step. After this time, the members have been read again."""
+"""The longest wait for writes that return with the last step. After it, the members have been read again."""
 ELECTION_ERROR_DELAY_S = 2.0
-"""A driver notices a step-down with its next request to the old Primary, so errors follow its proof.
+"""How long errors can follow the proof of a step-down: a driver notices it with its next request.
 
 The later steps run during this time. The result waits for the rest, because "none failed" would be wrong without it.
 That wait ends early when every server has found the new Primary (election_watch.py).
@@ -65,7 +65,10 @@ async def measure_clients(run: Run, poller: Poller) -> AsyncIterator[None]:
 
 
 class _ClientMeter:
-    """Totals show neither how long requests waited nor that a load balancer was away, so it reads in between."""
+    """Reads what clients get, again and again during a run.
+
+    Totals show neither how long requests waited nor that a load balancer was away, so it reads in between.
+    """
 
     def __init__(self, run: Run, poller: Poller) -> None:
         self._run = run

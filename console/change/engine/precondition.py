@@ -24,7 +24,7 @@ from console.cluster.replication.arbiters import has_no_spare_beside_arbiter
 from console.cluster.snapshot import Snapshot
 
 PRECONDITION_TIMEOUT_S = 15.0
-"""After a step-down the members need some seconds to settle."""
+"""The longest wait before a step. After a step-down, the members need some seconds to settle."""
 
 
 class StepGate:
@@ -36,7 +36,10 @@ class StepGate:
         self._guard = guard
 
     async def wait_before_step(self, number: int, first: int) -> str:
-        """The step `first`, with which the run has begun, has just been judged, and needs only its precondition."""
+        """Wait until the step may start; return why it must not, or an empty text.
+
+        The step `first`, with which the run has begun, has just been judged, and needs only its precondition.
+        """
         run = self._run
         follows_preparation = number > first and number - 1 == run.plan.preparation_length > 0
         if follows_preparation and (problem := await check_prepared_host(run, self._cluster)):
@@ -62,7 +65,7 @@ class StepGate:
         return is_short and has_impact_ahead(self._run.plan, remaining[1:])
 
     async def wait_before_rollback(self, number: int) -> str:
-        """For a rollback that an operator has asked for; that of a failed step never waits."""
+        """Wait until a requested rollback may start; return why it must not. That of a failed step never waits."""
         step = next(list_rollback_steps(self._run.plan, number))
         return await self._wait(number, step, (step,), is_rollback=True)
 
@@ -94,7 +97,10 @@ class StepGate:
         )
 
     def _make_snapshot_before(self, number: int) -> Snapshot:
-        """A freeze that an earlier step has ended cannot be read back, and its record stays until the run ends."""
+        """Return the present snapshot, with the effects of earlier steps that no read shows.
+
+        A freeze that an earlier step has ended cannot be read back, and its record stays until the run ends.
+        """
         snapshot = self._cluster.poller.snapshot()
         for step in self._run.plan.steps[: number - 1]:
             if step.op.has_unreadable_effect:
@@ -102,7 +108,10 @@ class StepGate:
         return snapshot
 
     def _judge(self, steps: Sequence[Step], snapshot: Snapshot, is_rollback: bool) -> str:
-        """Holds are not compared again, because no other operator can change them while this run has the lock."""
+        """Return why these steps must not start now; empty if they may.
+
+        Holds are not compared again, because no other operator can change them while this run has the lock.
+        """
         run = self._run
         judged = judge_operations(run.plan, steps, snapshot, self._cluster.planner, is_rollback=is_rollback)
         if lost := set(judged.unreachable_balancers) - set(run.plan.unreachable_balancers):
@@ -120,7 +129,11 @@ class StepGate:
         return describe_blocking_checks(failed)
 
     async def _read_for_step(self, number: int, step: Step) -> None:
-        """A test that had passed, and now has no result, is repeated once. Then the operator and the journal get it."""
+        """Repeat the tests of the hosts for this step.
+
+        A test that had passed, and now has no result, is tried once more. If it still has none, the operator and the
+        journal get a warning.
+        """
         poller = self._cluster.poller
         await poller.read_side_by_side(*list_step_inspections([step]))
         if self._list_lost_checks(step):
@@ -136,7 +149,7 @@ class StepGate:
 
 
 def _starts_looping_service(step: Step, snapshot: Snapshot) -> bool:
-    """A start waits until its service is stopped, which one in a restart loop never is."""
+    """Whether the step starts a service in a restart loop, which never is stopped as its precondition demands."""
     node = snapshot.find_node(step.op.started_service)
     return node is not None and node.is_in_restart_loop
 

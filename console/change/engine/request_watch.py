@@ -21,7 +21,7 @@ class RequestWatch:
         poller.request_counter_reads()
 
     def has_proved_service(self, snapshot: Snapshot) -> bool:
-        """Whether enough of them have succeeded. Call this for each new snapshot."""
+        """Whether enough requests have succeeded. Call this for each new snapshot."""
         if self.first_snapshot:
             return is_service_proved(self.first_snapshot, snapshot)
         self._look_for_first_counters()

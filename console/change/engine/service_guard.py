@@ -55,7 +55,7 @@ from console.cluster.snapshot.services import list_service_nodes
 from console.watch.polling.polling import Poller
 
 ERROR_REPORTING_DELAY_S = 1.5
-"""After this time, the counters of the load balancers show the effect of an operation."""
+"""The time after which the counters of the load balancers show the effect of an operation."""
 FAULT_CONFIRMATION_S = 5.0
 """The longest wait for first signs of a fault to be confirmed."""
 RECOVERY_TIMEOUT_S = 35.0
@@ -99,7 +99,7 @@ class ServiceGuard:
         return server.describe_failure(self._poller.observe()) if server else ""
 
     def note_operation(self, op: Operation) -> None:
-        """Call this before it is sent, so that rule 8 counts all requests after it."""
+        """Note an operation before it is sent, so that all requests to a server that it returns count (rule 8)."""
         plan = self._run.plan
         snapshot = self._poller.observe()
         server = snapshot.find_server_of_service(plan.target)
@@ -119,7 +119,7 @@ class ServiceGuard:
         return returned.describe_failure(self._poller.observe())
 
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
-        """Call this after each evaluation of a step's proof."""
+        """Note each evaluation of a step's proof, so that the requests count from when it has begun to hold."""
         if result.is_satisfied and step is not self._proved_step:
             self._since_proof = RequestWatch(self._poller)
         self._proved_step = step if result.is_satisfied else None
@@ -179,7 +179,7 @@ class ServiceGuard:
         return ""
 
     def find_reason_to_roll_back(self, step: Step, snapshot: Snapshot, answered_s: float) -> str:
-        """While the proof of a step does not hold: the regression that its rollback may end; empty if there is none.
+        """Return the regression that the rollback of an unproved step may end; empty if there is none.
 
         `answered_s` is when its operation was answered, by the monotonic clock.
         """
@@ -236,7 +236,9 @@ class ServiceGuard:
         return harm
 
     async def may_have_stopped_service(self) -> bool:
-        """After a regression. The reading with its first errors also has earlier successes, so the next one decides.
+        """Whether the run may have stopped all requests, after a regression.
+
+        The reading with its first errors also has earlier successes, so the next one decides.
 
         The target is read again first: the load balancers may have noticed its loss sooner than this console.
         """
@@ -352,7 +354,7 @@ def _gives_full_share(plan: Plan, number: int) -> bool:
 
 
 def _is_service_stopped(plan: Plan, snapshot: Snapshot) -> bool:
-    """No request succeeds any more, and neither the replica set nor the loss of the target itself explains that."""
+    """Whether no request succeeds any more, and neither the replica set nor the loss of the target explains that."""
     requests = snapshot.availability.requests
     has_only_errors = requests.is_failing and requests.traffic.failed > 0 and not requests.traffic.succeeded_per_s
     has_other_cause = snapshot.availability.writes.is_failing or is_down(snapshot, plan.target)
@@ -360,7 +362,10 @@ def _is_service_stopped(plan: Plan, snapshot: Snapshot) -> bool:
 
 
 def is_outage_confirmed(plan: Plan) -> bool:
-    """A switch to backup servers is unsafe because they may fail the clients, and is rolled back if they do."""
+    """Whether the operator has confirmed the plan as an outage.
+
+    A switch to backup servers is none. It is unsafe because they may fail the clients, and is rolled back if they do.
+    """
     after = plan.impact.after
     relies_on_backups = plan.impact.before.servers_up and not after.servers_up and after.backup_server_count
     if relies_on_backups and DOWNTIME_PARAMETER not in plan.parameters:
