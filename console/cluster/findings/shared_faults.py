@@ -164,9 +164,7 @@ def _list_symptoms(findings: Sequence[Finding], backend: str, servers: set[str])
 
 
 def _is_only_unread(symptom: Finding, snapshot: Snapshot) -> bool:
-    """Whether only this console gets no answer from a server: it is in service, and the requests of clients do not
-    fail.
-    """
+    """Whether only this console gets no answer from a server: it is in service, and its clients do not fail."""
     if symptom.code != "server-unknown" or snapshot.availability.requests.is_failing:
         return False
     server = snapshot.find_app_server(symptom.subject)

@@ -203,9 +203,7 @@ class PoolMember(Immutable, kw_only=True):
 
     @property
     def is_always_ready(self) -> bool:
-        """Whether nothing can take it out of service, so that it gets requests until its load balancer notices a
-        failure.
-        """
+        """Whether nothing can take it out of service: it gets requests until its load balancer notices a failure."""
         return self.is_assumed and not self.has_flag
 
     @property
@@ -472,9 +470,7 @@ class AppServer(Immutable, kw_only=True):
 
     @property
     def is_serving(self) -> bool:
-        """Whether the server passes its own health check, takes clients from at least one load balancer, and answers
-        them.
-        """
+        """Whether the server passes its own health check, and answers the clients of at least one load balancer."""
         serving = [entry for entry in self.entries if entry.serving]
         return self.health is Health.UP and bool(serving) and not any(e.fault or e.has_no_clients for e in serving)
 
