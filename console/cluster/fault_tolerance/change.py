@@ -15,7 +15,7 @@ NO_BACKEND: BackendKey = ("", "")
 
 
 class Change(Immutable, kw_only=True):
-    """Everything that decides about a grade."""
+    """A planned change, with everything that decides about its grade."""
 
     before: Snapshot
     moments: Sequence[Snapshot]
@@ -27,10 +27,10 @@ class Change(Immutable, kw_only=True):
     absence_s: float = 0.0
     """For how long the members that it stops are planned to be down; 0 if that is not known."""
     is_brief: bool = False
-    """It ends with the plan, although the target is not restarted."""
+    """Whether the change ends with the plan, although the target is not restarted."""
     risks: Sequence[Risk] = ()
     reassurance: str = ""
-    """What it leaves as it is. That replaces the numbers if it takes nothing away."""
+    """A text about what the change leaves as it is. It replaces the numbers if the change takes nothing away."""
 
 
 class Duty(NamedTuple):
@@ -44,7 +44,10 @@ class Duty(NamedTuple):
 
 
 def list_ended_duties(before: Site, after: Site) -> set[Duty]:
-    """Empty if the change takes nothing away. Unknown is not failing, so only a node that is proved lost has none."""
+    """Return the duties that nodes have before a change, but not after it; none if it takes nothing away.
+
+    Unknown is not failing, so only a node that is proved lost has no duties.
+    """
     ended: set[Duty] = set()
     if changes_members(before, after):
         duties = set(_list_member_duties(before)) - set(_list_member_duties(after))
@@ -71,7 +74,10 @@ def changes_request_path(before: Site, after: Site) -> bool:
 
 
 def _list_ended_server_duties(before: Site, after: Site) -> Iterator[Duty]:
-    """The routes of a load balancer that the change stops are not ended: its clients get those of its peer."""
+    """Yield the duties of application servers that a change ends.
+
+    The routes of a load balancer that the change stops do not count, because its clients get those of its peer.
+    """
     if not group_by_backend(before.snapshot):
         yield from (Duty("app", name, "runs") for name in after.stopped_servers - before.stopped_servers)
     later_by_name = {name: later for later in after.server_groups for name in later.names}
@@ -90,7 +96,7 @@ def _list_ended_server_duties(before: Site, after: Site) -> Iterator[Duty]:
 
 
 def _list_group_duties(group: ServerGroup) -> set[Duty]:
-    """Those of each of its servers, without a name. A weight concerns only new clients."""
+    """Return the duties that each server of a group has, without its name. A weight concerns only new clients."""
     if group.reading.state is State.STOPPED:
         return set()
     return {
@@ -106,7 +112,7 @@ def _is_running(snapshot: Snapshot, name: str) -> bool:
 
 
 def _list_member_duties(site: Site) -> Iterator[Duty]:
-    """A Primary without a majority is about to step down anyway."""
+    """Yield the duties of the members. A Primary without a majority is about to step down, so it counts as none."""
     replica_set = site.snapshot.replica_set
     primary = replica_set.primary if replica_set.voters_up >= replica_set.majority else None
     for member in replica_set.members:
@@ -123,13 +129,16 @@ def _list_member_duties(site: Site) -> Iterator[Duty]:
 
 
 def _list_stopped_member_nodes(snapshot: Snapshot) -> set[str]:
-    """The cluster file still names the members of a replica set that cannot be read."""
+    """Return the member nodes whose service is stopped. The cluster file names them even if the set cannot be read."""
     members = (node for node in snapshot.nodes if "member" in node.roles and not node.is_spare)
     return {node.name for node in members if node.service_state is ServiceState.STOPPED}
 
 
 def _is_outranked(primary: Member, replica_set: ReplicaSet) -> bool:
-    """A member that is down counts too, so that its return is not taken for a new election."""
+    """Whether another member has a higher priority than the Primary.
+
+    A member that is down counts too, so that its return is not taken for a new election.
+    """
     return any(member.configured and member.priority > primary.priority for member in replica_set.members)
 
 
@@ -144,7 +153,7 @@ def _list_balancer_duties(site: Site) -> Iterator[Duty]:
 
 
 def _find_replaceable_balancers(site: Site) -> set[str]:
-    """Those that are proved to serve nobody. That is no loss only while a peer can take their place."""
+    """Return the load balancers that are proved to serve nobody, provided that a peer can take their place."""
     lost = {name for name, reading in site.balancers.items() if reading.is_lost}
     contenders = {contender.name for entrance in site.entrances for contender in entrance.contenders}
     return lost if contenders - lost else set()

@@ -110,7 +110,10 @@ def _list_backends_of(servers: Collection[str], sites: Sequence[Site]) -> set[st
 
 
 def _describe_lost_reserve(before: Site, after: Site) -> str:
-    """A server that works out of service is the quickest way back for a backend that has no other."""
+    """Return a clause about the backends that lose their last working server, or an empty text.
+
+    A server that works out of service is the quickest way back for a backend that has no other.
+    """
     lost = _list_backends_with_working_server(before) - _list_backends_with_working_server(after)
     return f"no working server is left that could return to {join_names(lost)}" if lost else ""
 
@@ -125,11 +128,11 @@ class _Comparison(Immutable, kw_only=True):
 
     readings: Mapping[str, Reading]
     changed: Set[str]
-    """The nodes that it stops or starts."""
+    """The nodes that the change stops or starts."""
     fixed: World
     """The states that are not in doubt during a restart."""
     condition: str
-    """What is assumed for these."""
+    """The clause that says what `fixed` assumes."""
 
     def drop_fixed(self, doubts: Iterable[Doubt]) -> list[Doubt]:
         return [doubt for doubt in doubts if not self.fixed.keys() >= set(doubt.names)]
@@ -140,7 +143,7 @@ class _Comparison(Immutable, kw_only=True):
         return world, {name: state for name, state in world.items() if name not in self.changed}
 
     def add_conditions(self, loss: str, world: World) -> str:
-        """The loss, after what this world assumes beyond the likeliest one."""
+        """Return the description of a loss, preceded by what this world assumes beyond the likeliest one."""
         names_by_verbs: dict[tuple[str, str], list[str]] = {}
         for name, state in world.items():
             if name not in self.fixed and state is not self.readings[name].possible_states[0]:
@@ -159,6 +162,7 @@ def _find_changed_nodes(before: Mapping[str, Reading], after: Mapping[str, Readi
 
 
 def _keep_faults(readings: Mapping[str, Reading], restarted: Set[str]) -> dict[str, State]:
+    """Return the state of each restarted node that fails or is down."""
     states = {name: readings[name].state for name in restarted if name in readings}
     return {name: state for name, state in states.items() if state in (State.FAILING, State.DOWN)}
 
@@ -174,7 +178,10 @@ def _list_request_doubts(site: Site, targets: Set[str], *, is_lasting: bool) -> 
 
 
 def _describe_lost_requests(before: Service, after: Service) -> str:
-    """Empty if clients get no less. Another load balancer may give the same backend another name."""
+    """Return a clause about the requests that clients lose, or an empty text if they get no less.
+
+    Another load balancer may give the same backend another name.
+    """
     ratios = after.success_ratios
     missing_ratio = 0.0 if before.fronts == after.fronts or after.closed_addresses else 1.0
     worse = {name for name, was in before.success_ratios.items() if ratios.get(name, missing_ratio) < was - ROUNDING}

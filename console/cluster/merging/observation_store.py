@@ -91,12 +91,12 @@ from console.cluster.views import (
 )
 
 MAX_SNAPSHOT_AGE_S = 1.0
-"""A sample of the load may be this old: a snapshot of a large cluster takes long."""
+"""How old the snapshot for a sample of the load may be. A new snapshot of a large cluster takes long."""
 MAX_FINDINGS_AGE_S = 0.25
-"""Without a new observation, findings are reused for this long: a few depend on the time, like an overdue hold."""
+"""How long findings are reused without a new observation. A few depend on the time, like an overdue hold."""
 MAX_READ_DURATION_S = 30.0
 MAX_APPROVAL_AGE = timedelta(days=1)
-"""Older requests for approval are ignored."""
+"""The age from which a request for approval is ignored."""
 
 
 class ObservationStore:
@@ -107,7 +107,7 @@ class ObservationStore:
         self._latest = LatestObservations()
         self._machines = MachineTracker()
         self._merged_layout = layout
-        """With the machines that SSH has found; the mergers keep results for it."""
+        """The layout with the machines that SSH has found; the mergers keep results for it."""
         self._nodes = NodeMerger()
         self._servers = AppServerMerger()
         self._newest: tuple[float, Snapshot] | None = None
@@ -249,7 +249,7 @@ class ObservationStore:
         return replace(snapshot, availability=service)
 
     def get_counted_until_s(self, balancer: str) -> float:
-        """The time of its newest reading that the totals of requests include."""
+        """Return the time of a load balancer's newest reading that the totals of requests include."""
         return self._request_failures.counted_until_s.get(balancer, float("-inf"))
 
     def forget_states_lost_on_reload(self, keys: Collection[PoolMemberKey]) -> None:
@@ -257,13 +257,13 @@ class ObservationStore:
         self._lost_states = {key: admin for key, admin in self._lost_states.items() if key not in keys}
 
     def expect_shared_state(self, interval_s: float) -> None:
-        """Until its first read, the shared state is unknown and not empty."""
+        """Mark the shared state as unread. Until its first read, it is unknown and not empty."""
         if not self._latest.get_all(LeaseView):
             unread = LeaseView(health=Health.UNKNOWN, reason=NOT_READ_YET_REASON)
             self._latest.put((LeaseView, ""), Observation(unread, 0.0, interval_s))
 
     def expect_standby_results(self) -> None:
-        """Until their first read, the standbys are unknown, and not without a probe."""
+        """Mark the standbys as unread. Until their first read, they are unknown, and not without a probe."""
         if not self._latest.get_all(StandbysView):
             self._latest.put((StandbysView, ""), Observation(StandbysView(), 0.0))
 
@@ -273,7 +273,10 @@ class ObservationStore:
             self.put(view, at_s, before.interval_s)
 
     def _note_probe(self, probe: Probe, at_s: float) -> None:
-        """If a lost address answers again, some host has taken it since the hosts were read."""
+        """Note the result of a probe.
+
+        If a lost address answers again, some host has taken it since the hosts were read.
+        """
         self._request_failures.add_probe_result(probe, at_s)
         before = self._latest.get_all(Probe).get(probe.name)
         if before and has_site_recovered(probe, before.view):
@@ -291,7 +294,10 @@ class ObservationStore:
         return drop_repeated_counters(view, self.balancers, holders)
 
     def _is_standby_with_old_errors(self, name: str, now_s: float) -> bool:
-        """Without clients, the errors of probes and of its time as the holder stay in the window of the counters."""
+        """Whether a load balancer is a standby that has just held an address, or failed a probe.
+
+        Without clients, the errors of probes and of its time as the holder stay in the window of the counters.
+        """
         host = self._latest.get_all(FailoverStatus).get(name)
         if host is None or not host.view.is_known or host.view.held_addresses:
             return False
@@ -299,7 +305,7 @@ class ObservationStore:
         return any(age_s is not None and age_s < 2 * MAX_WINDOW_S for age_s in ages_s)
 
     def _forget_ended_holds(self, before: LeaseView, after: LeaseView, now_s: float) -> None:
-        """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
+        """Forget the state that a server has lost in a reload, once any operator has ended its hold."""
         for name in {hold.target for hold in before.holds} - {hold.target for hold in after.holds}:
             if server := self.get_recent_snapshot(now_s).find_app_server(name):
                 self.forget_states_lost_on_reload([get_pool_member_key(entry) for entry in server.entries])
@@ -311,7 +317,7 @@ class ObservationStore:
         return snapshot if snapshot and is_recent else self._merge(now_s, datetime.now(UTC))
 
     def list_nodes_on_same_machine(self, source_name: str, now_s: float) -> set[str]:
-        """For the name of a node or the address of a member; empty if its machine has one role."""
+        """Return the nodes on the machine of a node, or of a member's address; empty if that machine has one role."""
         if not self._merged_layout.has_shared_machines:
             return set()
         snapshot = self.get_recent_snapshot(now_s)
@@ -410,7 +416,10 @@ class ObservationStore:
 def _with_shared_state(
     snapshot: Snapshot, seen: Observation[LeaseView], now_s: float, stale_after_s: float
 ) -> Snapshot:
-    """An expired lease counts as free; holds stay known while they cannot be read, because they do not expire."""
+    """Return the snapshot with the lease, the holds and the approvals.
+
+    An expired lease counts as free; holds stay known while they cannot be read, because they do not expire.
+    """
     view = seen.view
     age_s = seen.get_age_s(now_s)
     aged = assess_health(None if is_not_read_yet(view) else seen, view.health, view.reason, now_s, stale_after_s)
@@ -467,7 +476,10 @@ def _merge_probe(observed: Observation[Probe], now_s: float, stale_after_s: floa
 
 
 def _was_reloaded(before: BalancerView, view: BalancerView, elapsed_s: float) -> bool:
-    """Its uptime must have started again: on a busy host, that of the same process can fall by a second."""
+    """Whether a load balancer has a new process.
+
+    Its uptime must have started again, because on a busy host that of the same process can fall by a second.
+    """
     if before.process_id is not None and view.process_id is not None and before.process_id != view.process_id:
         return True
     if before.uptime_s is None or view.uptime_s is None:

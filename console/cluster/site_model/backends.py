@@ -20,7 +20,7 @@ class Pool(Immutable, kw_only=True):
     """What the clients of one backend get from one load balancer."""
 
     balancer: str
-    """Empty if none gets these clients."""
+    """The name of the load balancer; empty if none gets these clients."""
     backend: str
     success_ratio: float = 0.0
     working: frozenset[str] = frozenset()
@@ -32,7 +32,7 @@ class Pool(Immutable, kw_only=True):
 
 
 class Backends:
-    """Those of all load balancers."""
+    """The backends of all load balancers, with the routes to their servers."""
 
     def __init__(self, snapshot: Snapshot, groups: Iterable[ServerGroup]) -> None:
         self._routes = _index_routes(snapshot, groups)
@@ -84,12 +84,15 @@ class Backends:
         )
 
     def _get_routes(self, balancer: str) -> RoutesByBackend:
-        """A load balancer that was never read probably has the servers of its peers."""
+        """Return the routes of a load balancer. One that was never read probably has the servers of its peers."""
         return self._routes.get(balancer) or max(self._routes.values(), key=len, default={})
 
 
 def _index_routes(snapshot: Snapshot, groups: Iterable[ServerGroup]) -> dict[str, RoutesByBackend]:
-    """By load balancer. A backend without any server counts if it has some on another load balancer."""
+    """Return the routes by load balancer and backend.
+
+    A backend without any server is included if it has some on another load balancer.
+    """
     routes: dict[str, RoutesByBackend] = {}
     for group in groups:
         for route in group.routes:
@@ -146,6 +149,6 @@ def _select(group: ServerGroup, state: State, world: World) -> frozenset[str]:
 
 
 def _unite(sets: Iterable[frozenset[str]]) -> frozenset[str]:
-    """A single set is not copied."""
+    """Return the union of these sets, without copying a single one."""
     filled = [names for names in sets if names]
     return reduce(or_, filled) if filled else frozenset()

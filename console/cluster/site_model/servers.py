@@ -18,11 +18,11 @@ class Route(Immutable, kw_only=True):
     weight: int
     is_backup: bool
     is_enabled: bool
-    """Its state and its weight let new clients in."""
+    """Whether its state and its weight let new clients in."""
     fails_check: bool
-    """The load balancer does not use it, although the server seems to work."""
+    """Whether the load balancer's check fails on it, although the server seems to work."""
     is_failing: bool
-    """They fail on it, although the server works in another backend."""
+    """Whether requests fail on it, although the server works in another backend."""
     is_full: bool
     answered_clients: tuple[str, ...]
     """Which clients may get an answer on it now: `new`, `sticky`, or none."""
@@ -46,7 +46,10 @@ def group_servers(snapshot: Snapshot) -> list[ServerGroup]:
 
 
 def _list_equal_servers(snapshot: Snapshot) -> Iterator[Sequence[AppServer]]:
-    """A server with a fault stands alone, because its service and its counters decide about its state."""
+    """Yield the servers in groups of the same state.
+
+    A server with a fault stands alone, because its service and its counters decide about its state.
+    """
     for servers in group_by_state(snapshot.app_servers):
         is_plain = servers[0].health is Health.UP or all(_is_only_in_pools(snapshot, server) for server in servers)
         if is_plain and not any(entry.fault for entry in servers[0].entries):
@@ -61,7 +64,10 @@ def _is_only_in_pools(snapshot: Snapshot, server: AppServer) -> bool:
 
 
 def _list_routes(snapshot: Snapshot, server: AppServer, reading: Reading) -> Iterator[Route]:
-    """Without those of a dormant backend. The faults of a server that does not work are no faults of its routes."""
+    """Yield the routes to a server, except those of a dormant backend.
+
+    The faults of a server that does not work are no faults of its routes.
+    """
     works = reading.possible_states[0] is State.WORKS
     failing_backends = list_failing_backends(server) if works else set()
     for entry in server.entries:

@@ -129,7 +129,7 @@ class Service:
 
     @cached_property
     def closed_addresses(self) -> set[str]:
-        """Those whose clients reach no load balancer, or one that does not work."""
+        """The addresses whose clients reach no load balancer, or one that does not work."""
         return {address for address, names in self.fronts.items() if set(map(self._get_state, names)) != {State.WORKS}}
 
     @cached_property
@@ -138,12 +138,12 @@ class Service:
 
     @cached_property
     def quorum(self) -> Quorum | None:
-        """None without a replica set."""
+        """The numbers of the replica set in this world; None without a replica set."""
         return self._site.measure_quorum(self._world) if self._site.members else None
 
     @property
     def success_ratios(self) -> dict[str, float]:
-        """For each backend, if the database works."""
+        """The share of requests that succeed in each backend, if the database works."""
         ratios: dict[str, list[float]] = {}
         for pool in self.pools:
             ratios.setdefault(pool.backend, []).append(pool.success_ratio)
@@ -151,7 +151,7 @@ class Service:
 
     @property
     def stopped_backends(self) -> set[str]:
-        """Those of which some clients get nothing, even if the database works."""
+        """The backends of which some clients get nothing, even if the database works."""
         return {pool.backend for pool in self.pools if not pool.success_ratio}
 
     @property

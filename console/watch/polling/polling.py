@@ -55,15 +55,15 @@ PUBLISH_BURST_S = 2.0
 """A series of changes may use up the pauses of this much time: a lost Primary must not wait behind a small change."""
 METRICS_INTERVAL_S = 1.0
 IDLE_METRICS_INTERVAL_S = 5.0
-"""Changes of numbers such as sessions and lag are published this often, and so are changes that come with age."""
+"""How often the changes of numbers such as sessions and lag are published, and those that come with age."""
 STEP_OFFSET_S = 0.2
-"""They are published this long after a step of the clock, so that each step of the recorded charts gets a snapshot."""
+"""Numbers are published this long after a step of the clock, so that each step of the charts gets a snapshot."""
 IDLE_INTERVAL_FACTOR = 1.5
 """While nothing needs attention, sources are read this many times less often; a late answer is still not too old."""
 FAST_POLL_INTERVAL_S = 0.25
 """How often load balancers and the health check of the changed node are read while an action runs."""
 CHANGED_NODE_POLL_INTERVAL_S = 1.0
-"""How often service and size of the changed node are read meanwhile; each read is a command there."""
+"""How often the service and the size of the changed node are read while an action runs; each is a command there."""
 STOPPED_NODE_POLL_INTERVAL_S = 10.0
 """How often the service of a node is read that an operator has stopped: an upgrade may start it, or rename its unit."""
 MEMBER_POLL_INTERVAL_S = 0.5
@@ -86,7 +86,7 @@ class Poller:
     def __init__(
         self, plugins: PluginInstances, store: ObservationStore, intervals: WatchTable, *, read_only: bool = False
     ) -> None:
-        """With `read_only`, nothing will be changed, so what only a change needs is not read."""
+        """Prepare the sources. With `read_only`, nothing will be changed, so what only a change needs is not read."""
         self._store = store
         self._reads_once = read_only
         self._activity = ActivityTracker()
@@ -102,7 +102,7 @@ class Poller:
         self._tasks = TaskOwner()
         self._view_stored = asyncio.Event()
         self._state_changed = asyncio.Event()
-        """Set if `follow` is not to wait for its next step."""
+        """Set when a state has changed, so that `follow` publishes it without waiting for its next step."""
         self._states: dict[tuple[type[View], str], object] = {}
         self._answered_s: dict[tuple[type[View], str], float] = {}
         """When each source last gave a valid answer, by the monotonic clock."""
@@ -139,7 +139,7 @@ class Poller:
             self._start_tasks()
 
     def switch_plugins(self, plugins: PluginInstances, first_read: ObservationStore, intervals: WatchTable) -> None:
-        """During a `pause`: take the plugins of another version of the cluster file, and what they have read."""
+        """Switch to the plugins of another version of the cluster file, and to what they have read. Needs a `pause`."""
         for source in self._sources:
             source.last_read_s = float("inf")  # nobody waits for it any longer
         self._store.switch_layout(first_read)
@@ -194,7 +194,7 @@ class Poller:
             self._tasks.keep_running("showing how often this console probes", partial(notes.show_forever, port))
 
     def _list_probe_intervals(self) -> dict[str, float]:
-        """By name, the present seconds between the rounds of each probe that succeeds."""
+        """Return the present seconds between the rounds of each probe that succeeds, by the name of the probe."""
         return {
             prober.empty_result.name: max(MIN_PROBE_INTERVAL_S, self._get_interval_s(source), prober.latency_s)
             for prober, source in zip(self.plugins.probers, self._probes, strict=True)
@@ -245,11 +245,11 @@ class Poller:
             self._reschedule()
 
     def set_shared_state(self, view: LeaseView, read_s: float) -> None:
-        """Use the lease and the holds that a run has read, from this second of the monotonic clock."""
+        """Use the lease and the holds that a run has read at `read_s`, a time of the monotonic clock."""
         self._store.set_shared_state(view, read_s)
 
     def set_pool_changes(self, changes: PoolChanges) -> None:
-        """Use what the shared runs show."""
+        """Use the changes of the pools that the shared runs show."""
         self._store.pool_changes = changes
 
     async def send_probe_request(self, prober: Prober) -> bool:
@@ -259,7 +259,7 @@ class Poller:
         return reply.failure is None
 
     async def send_counted_request(self, prober: Prober) -> ProbeReply:
-        """Like `send_probe_request`, but its outcome also counts in the result of a change."""
+        """Send a request as `send_probe_request` does, but count its outcome in the result of a change too."""
         reply = await prober.send_request()
         prober.count_outcome(reply)
         self._store.add_own_requests(prober.balancer, count_answer(reply), time.monotonic())
@@ -311,7 +311,7 @@ class Poller:
                     paused_until_s = max(pauses_end_s, time.monotonic() + PUBLISH_INTERVAL_S)
 
     async def _wait_for_change(self, earliest_s: float, latest_s: float) -> bool:
-        """Whether a state has changed; the wait ends between these two seconds of the monotonic clock."""
+        """Wait for a change of state, and return whether one came. The wait ends between these two monotonic times."""
         try:
             async with asyncio.timeout(latest_s - time.monotonic()):
                 await self._state_changed.wait()
@@ -406,14 +406,14 @@ class Poller:
         await read_again()
 
     def forget_kept_answers(self) -> None:
-        """For a new plan: its tests and the rules of sudo are read again."""
+        """Forget the kept inspections and rules of sudo, so that a new plan reads them again."""
         self.inspector.forget_kept_answers()
         if supports(self.plugins.shells, KeepsAnswers):
             self.plugins.shells.forget_answers()
 
     @contextmanager
     def read_completely(self) -> Iterator[None]:
-        """For the check under the lease: within this block, no read relies on what seems unchanged."""
+        """Let no read within this block rely on what seems unchanged. The check under the lease needs this."""
         self.forget_kept_answers()
         self._require_answers_since(time.monotonic())
         try:
@@ -446,7 +446,7 @@ class Poller:
                 source.request_read()
 
     async def read_for_proof(self, node: str) -> None:
-        """After an operation on this node, read what may show its effect. A slow source does not delay the proof."""
+        """Read what may show the effect of an operation on this node. A slow source does not delay the proof."""
         start_s = time.monotonic()
         due = [s for s in self._sources if s.provides_balancer_counters or self._is_needed_by_change(s)]
         for source in due:
@@ -473,7 +473,10 @@ class Poller:
             self._rates_began_s = read_s
 
     async def read_rates(self) -> None:
-        """After a refresh in the first seconds: read the counters again until the state of the service is known."""
+        """Read the counters again until the state of the service is known.
+
+        This follows a refresh in the first seconds.
+        """
         is_first_interval = self._refreshed_s - self._rates_began_s < MIN_INTERVAL_S
         read_s = self._rates_began_s if is_first_interval else self._refreshed_s
         snapshot = self.observe()
@@ -536,7 +539,10 @@ class Poller:
             self._reschedule()
 
     def _read_planned_nodes(self, extras: ExtraReads) -> None:
-        """Services, sizes and files are read rarely, so a console that has been open for long has old ones."""
+        """Request reads of the services, sizes and files that the open plans need.
+
+        These are read rarely, so a console that has been open for long has old ones.
+        """
         for source in self._sources:
             node = source.node or source.installation_reader_node
             is_due = (node and self._activity.is_planning(node)) or source.has_old_balancer_configuration
@@ -691,7 +697,7 @@ class Poller:
             self._activated.clear()
 
     async def _wait_while_members_are_fresh(self) -> None:
-        """After a read of the members: a plan that only stays open needs the next one before this one is too old."""
+        """Wait while plans only stay open and the last read of the members is still fresh enough for them."""
         since_read_s = time.monotonic() - self._members_read_s
         await wait_until(
             lambda: self._requests_fail or not self._activity.has_only_open_plans,
@@ -746,7 +752,9 @@ class Poller:
         return changed
 
     def _read_host_of_silent_role(self, view: View) -> None:
-        """Hosts are read rarely, but only their answer tells a machine that is off from services that hang.
+        """Request a read of the host of a role that gives no answer.
+
+        Hosts are read rarely, but only their answer tells a machine that is off from services that hang.
 
         For a load balancer on a machine of its own, that decides whether a held standby must return.
         """
@@ -786,14 +794,14 @@ def is_different(before: Snapshot, after: Snapshot) -> bool:
 
 
 def _summarize_states(snapshot: Snapshot) -> object:
-    """What decides which hosts and processes an inspection asks."""
+    """Return the states that decide which hosts and processes an inspection asks."""
     replica_set = snapshot.replica_set
     members = [(m.address, m.configured, m.state, m.process_id) for m in replica_set.members]
     return _collect_health(snapshot), members, replica_set.config_version
 
 
 def _summarize_balancers(snapshot: Snapshot) -> object:
-    """What puts the last test of the standbys in doubt."""
+    """Return the states whose change puts the last test of the standbys in doubt."""
     return [(b.health, b.reloads) for b in snapshot.balancers], [probe.failure for probe in snapshot.probes]
 
 
