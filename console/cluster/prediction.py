@@ -60,7 +60,7 @@ def simulate_server_ready(snapshot: Snapshot, name: str) -> Snapshot:
 
 
 def follow_ready_source(entry: PoolMember) -> PoolMember:
-    """This entry, after the one whose state it follows has become ready."""
+    """Predict a pool entry after the entry whose state it follows has become ready."""
     return replace(entry, check=entry.check if entry.stopping else Health.UNKNOWN, stopping=False)
 
 

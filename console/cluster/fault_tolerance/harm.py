@@ -85,7 +85,7 @@ def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -
 
 
 def _find_affected_backends(before: Site, after: Site, changed: Set[str]) -> set[str]:
-    """Those whose clients may get something else after the change. With other load balancers, these are all."""
+    """Return the backends whose clients may get something else after the change; all if the load balancers differ."""
     balancers = {name for site in (before, after) for entrance in site.entrances for name in entrance.balancers}
     balancers.update(before.balancers, after.balancers)
     has_same_fronts = before.entrances == after.entrances and before.balancers == after.balancers
@@ -96,7 +96,7 @@ def _find_affected_backends(before: Site, after: Site, changed: Set[str]) -> set
 
 
 def _select_concerned_backends(backends: Set[str], surprises: Surprises, sites: Sequence[Site]) -> Set[str]:
-    """Those that each surprise concerns. One about a load balancer or the failed checks concerns all."""
+    """Return the backends that every surprise concerns. One about a load balancer or failed checks concerns all."""
     for doubt, _ in surprises:
         concerns_all = FAILED_CHECKS in doubt.names or any(site.balancers.keys() & doubt.names for site in sites)
         if not concerns_all:
@@ -138,7 +138,7 @@ class _Comparison(Immutable, kw_only=True):
         return [doubt for doubt in doubts if not self.fixed.keys() >= set(doubt.names)]
 
     def make_worlds(self, doubts: Sequence[Doubt], surprises: Surprises) -> tuple[World, World]:
-        """One before the change, and the same one after it."""
+        """Return the world with these surprises before the change, and the same world after it."""
         world = {**make_world(doubts, surprises), **self.fixed}
         return world, {name: state for name, state in world.items() if name not in self.changed}
 

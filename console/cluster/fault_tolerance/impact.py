@@ -81,9 +81,9 @@ class Impact(Immutable, kw_only=True):
     is_harmless: bool = False
     """Whether the change takes nothing away that works now."""
     names_harm: bool = False
-    """Its grade has another reason than the loss of a spare."""
+    """Whether the grade has another reason than the loss of a spare."""
     is_routine: bool = False
-    """It is degraded only by the planned and temporary loss of a spare, on a healthy site. People read WARNING."""
+    """Whether it is degraded only by the planned, temporary loss of a spare on a healthy site. People read WARNING."""
     missing_nodes: tuple[str, ...] = ()
     """The nodes that are already down, unknown or held, if it would be routine without them."""
 

@@ -37,7 +37,10 @@ def _has_faulty_route(server: AppServer) -> bool:
 
 
 def _list_faulty_members(site: Site) -> Iterator[str]:
-    """Those that answer, but do not replicate or cannot be reached. While the set is unread, all of the file."""
+    """Yield the members that are not up, or that another one cannot reach.
+
+    While the replica set is unread, all members of the cluster file count.
+    """
     snapshot = site.snapshot
     replica_set = snapshot.replica_set
     if not replica_set.is_known:

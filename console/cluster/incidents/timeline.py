@@ -134,7 +134,10 @@ def build_timeline(incidents: Iterable[Incident], entries: Iterable[TimelineEntr
 
 
 def _find_explaining_run(incident: Incident, runs: Sequence[_ChangeRow]) -> _ChangeRow | None:
-    """For an election, the change that was running comes before the one that followed, and before its runbook."""
+    """Return the run that explains an incident, if there is one.
+
+    For an election, the change that was running comes before the one that followed, and before its runbook.
+    """
     if causes := [run for run in runs if run.has_caused_election(incident)]:
         return max(causes, key=lambda run: (bool(run.target), run.is_running_at(incident.elections[0].at)))
     return next((run for run in runs if run.explains(incident)), None)

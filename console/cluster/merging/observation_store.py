@@ -328,7 +328,7 @@ class ObservationStore:
         self._machines.set_services(identity_by_node)
 
     def add_service_peers(self, names: Collection[str]) -> set[str]:
-        """These nodes, and those that share a service with one of them in the newest snapshot."""
+        """Return these nodes, and those that share a service with one of them in the newest snapshot."""
         nodes = self._newest[1].nodes if self._newest else ()
         return {each for name in names for each in list_service_nodes(nodes, name)}
 
@@ -405,7 +405,10 @@ class ObservationStore:
         return replace(merged, load=self._history.compute_load(merged))
 
     def _diagnose(self, merged: Snapshot, now_s: float) -> Snapshot:
-        """Like `assess_snapshot`. Diagnoses are half of the work, and loops that wait ask for many equal snapshots."""
+        """Add the findings and the tolerated losses, as `assess_snapshot` does.
+
+        Recent findings are reused: diagnoses are half of the work, and loops that wait ask for many equal snapshots.
+        """
         diagnosed_s, before, findings = self._diagnosed or (now_s, None, ())
         if not (0 <= now_s - diagnosed_s < MAX_FINDINGS_AGE_S and merged == before):
             findings = diagnose(merged, self._findings)

@@ -53,7 +53,7 @@ def _refuses_by_itself(name: str, snapshot: Snapshot) -> bool:
 
 
 def list_silent_roles(name: str, snapshot: Snapshot) -> tuple[str, ...]:
-    """This node and the others of its machine that give no answer; empty unless there are several.
+    """Return this node and the others of its machine that give no answer; none unless there are several.
 
     If no server works, as while they all wait for a member, the one on this machine shows nothing about it.
     """

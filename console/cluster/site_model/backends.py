@@ -109,12 +109,12 @@ def _index_routes(snapshot: Snapshot, groups: Iterable[ServerGroup]) -> dict[str
 
 
 def _summarize(routes: RoutesByBackend, backend: str) -> object:
-    """All that decides about one pool. The routes of its servers in other backends do not."""
+    """Return all that decides about one pool. The routes of its servers in other backends do not."""
     return [(group.names, group.reading, route) for group, route in routes[backend]] if backend in routes else None
 
 
 def _list_unlikely_states(routes: Iterable[tuple[ServerGroup, Route]], world: World) -> tuple[tuple[str, State], ...]:
-    """All that a world changes for the pool with these routes."""
+    """Return the states of a world that concern the pool with these routes, and are not the likeliest ones."""
     states = [(FAILED_CHECKS, State.WORKS)] if world.get(FAILED_CHECKS) is State.WORKS else []
     for group, _ in routes:
         likeliest = group.reading.possible_states[0]

@@ -154,7 +154,7 @@ class InspectionRequest(Immutable):
 
     @property
     def subject(self) -> str:
-        """Its topic and node, such as "oplog of db1"."""
+        """The topic and the node of the inspection, such as "oplog of db1"."""
         return f"{self.topic} of {self.member or 'the cluster'}"
 
 

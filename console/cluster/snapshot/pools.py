@@ -503,7 +503,7 @@ class AppServer(Immutable, kw_only=True):
 
     @property
     def known_pool_entries(self) -> list[PoolMember]:
-        """Its entries on the load balancers that answer."""
+        """The server's entries on the load balancers that answer."""
         return [entry for entry in self.entries if entry.known]
 
     @property
@@ -530,7 +530,7 @@ class AppServer(Immutable, kw_only=True):
 
     @property
     def admin_states(self) -> frozenset[Admin]:
-        """Its administrative states; more than one means that the load balancers differ."""
+        """The server's administrative states; more than one means that the load balancers differ."""
         return frozenset(entry.admin for entry in self.entries)
 
 

@@ -267,7 +267,7 @@ class UrlQuestion(Question):
 
     @property
     def request(self) -> InspectionRequest:
-        """With a digest, because requests are recorded, and a URL may have a token."""
+        """The request, with a digest instead of the URL, because requests are recorded and a URL may have a token."""
         asked = self.url, self.statuses, self.text, *self.headers, *self.secret_headers
         return replace(super().request, path=hashlib.sha256(repr(asked).encode()).hexdigest()[:16])
 

@@ -417,7 +417,7 @@ class ReplicaSet(Immutable, kw_only=True):
 
     @property
     def title(self) -> str:
-        """Its name, for messages; `replica set` if that is unknown."""
+        """The name of the set, for messages; `replica set` if that is unknown."""
         return self.name or "replica set"
 
     @property

@@ -325,7 +325,7 @@ class Poller:
     async def refresh(
         self, *, background: bool = True, nodes: Collection[str] = (), extras: ExtraReads = ExtraReads.ALL
     ) -> Snapshot:
-        """The snapshot after `read_sources`."""
+        """Read the sources as `read_sources` does, and return the new snapshot."""
         await self.read_sources(background=background, nodes=nodes, extras=extras)
         return self.snapshot()
 
@@ -372,7 +372,7 @@ class Poller:
         extras: ExtraReads = ExtraReads.ALL,
         other_reads: Iterable[Coroutine[Any, Any, None]] = (),
     ) -> Snapshot:
-        """The snapshot after `read_side_by_side`."""
+        """Read inspections and states as `read_side_by_side` does, and return the new snapshot."""
         await self.read_side_by_side(*questions, nodes=nodes, extras=extras, other_reads=other_reads)
         return self.snapshot()
 
@@ -467,7 +467,7 @@ class Poller:
         await self.read_rates()
 
     def begin_rates(self, views: Collection[BalancerView], read_s: float) -> None:
-        """Before the first read: let the rates count from these earlier readings of all load balancers."""
+        """Let the rates count from these earlier readings of all load balancers. Call this before the first read."""
         for view in views:
             self._store.begin_rates(view, read_s)
             self._rates_began_s = read_s
