@@ -29,10 +29,14 @@ Line = tuple[Span, ...]
 """The parts of one line. A line without parts is blank, and may be left out for lack of room."""
 
 
-def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None) -> list[Line]:
-    """Wrap a text after a prefix, with a remark at the right margin. What is between backticks is emphasised."""
+def wrap(prefix: Span, text: Span, width: int, remark: Span | None = None, *, indent: int | None = None) -> list[Line]:
+    """Wrap a text after a prefix, with a remark at the right margin. What is between backticks is emphasised.
+
+    Further lines begin below the text, unless `indent` is given.
+    """
     width = min(width, MAX_WIDTH)
-    indent = len(prefix.text) if len(prefix.text) <= width // 2 else 2
+    if indent is None:
+        indent = len(prefix.text) if len(prefix.text) <= width // 2 else 2
     rows = textwrap.wrap(
         SPACE_BEFORE_UNIT_PATTERN.sub(NO_BREAK_SPACE, clean(text.text, limit=4000)),
         max(width, len(prefix.text) + MIN_TEXT_WIDTH),

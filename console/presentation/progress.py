@@ -123,7 +123,9 @@ def _list_messages(step: Step, events: Sequence[Event], *, has_ended: bool) -> l
     last = events[-1]
     if failures := [event.message for event in events if event.kind is EventKind.FAILED]:
         has_only_progress = step.timeout_choices or step.proof.waits_for_command
-        log = [] if has_only_progress else [e.message for e in events[1:] if e.kind is EventKind.STEP_STARTED]
+        news = [] if has_only_progress else [e for e in events[1:] if e.kind is EventKind.STEP_STARTED]
+        last_progress = next((event for event in reversed(news) if event.is_progress), None)
+        log = [event.message for event in news if not event.is_progress or event is last_progress]
         return log if has_ended else [*log, *failures]
     if last.kind is EventKind.STEP_VERIFIED:
         return [last.message] if step.op.moves_primary else []

@@ -1,21 +1,21 @@
 """A runbook: its purpose, its stages, and the results of a dry run."""
 
+import re
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
 
 from console.base.values.abridged import abridge
+from console.base.values.duration import format_duration
 from console.base.values.text import join_names
 from console.change.actions.nodes.copy_file import COPY_NAME
-from console.change.journal.stage_numbers import format_stage_number, get_rolled_back_key
+from console.change.journal.stage_numbers import format_stage_number
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import URL_CONDITION
 from console.change.runbook.dry_run import DryRunStage, combine_impacts, predict_machines
 from console.change.runbook.machine_log import MachineRow, group_package_changes
 from console.change.runbook.machines import MACHINE_SELECTOR, ROLE_BY_SELECTOR
-from console.change.runbook.operator import RunbookEvent, StageTask
-from console.change.runbook.progress import RunbookProgress
+from console.change.runbook.operator import RunbookEvent
 from console.change.runbook.selectors import ALL_NODES_KEYWORD, MOVABLE_KEYWORD
-from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.tables import (
     NODES_PARAMETER,
     PLACEHOLDER_PATTERN,
@@ -54,6 +54,7 @@ CLAUSE_BY_CONDITION = {
     "nothing critical": "there are no critical findings",
 }
 """A clause for each condition whose name is not one already."""
+REBOOT_BY_MODE = {"auto": "reboot the host if that is due", "always": "reboot the host"}
 MACHINE_WORDS = {TARGET_PARAMETER: "the machine", NODES_PARAMETER: "server, load balancer and member"}
 """What stands for the parameters in the stages of `each machine`, while they are shown for all machines together."""
 
@@ -114,11 +115,31 @@ def present_package_changes(machines: Sequence[MachineRow]) -> list[Row]:
     ]
 
 
-def describe_stage(stage: StageTable) -> str:
+def describe_patch_result(machines: Sequence[MachineRow]) -> str | None:
+    """`Changed packages: 12 on app1 and app2, 3 on db1.`; None if the run has changed none."""
+    names_by_count: dict[int, list[str]] = {}
+    for row in machines:
+        if row.packages:
+            names_by_count.setdefault(len(row.packages), []).append(row.name)
+    counts = ", ".join(f"{count} on {join_names(names)}" for count, names in names_by_count.items())
+    return f"Changed packages: {counts}." if counts else None
+
+
+def _format_limit(stage: StageTable, values: Mapping[str, ParameterValue]) -> str:
+    """Its time limit with a unit; as it is written, while a parameter in it has no valid value."""
+    try:
+        return format_duration(stage.fill_timeout_s(values))
+    except ValueError:
+        return str(stage.patience_s)
+
+
+def describe_stage(stage: StageTable, values: Mapping[str, ParameterValue]) -> str:
     gap = "\n" if "\n" in (stage.question or stage.manual).strip() else " "
     condition = stage.check or stage.wait
     clause = f"{stage.url} answers" if condition == URL_CONDITION else CLAUSE_BY_CONDITION.get(condition, condition)
-    limit = stage.patience_s if isinstance(stage.patience_s, str) else f"{stage.patience_s:g} s"
+    limit = _format_limit(stage, values)
+    reboot_mode = fill_placeholders(stage.reboot, values)
+    reboot = REBOOT_BY_MODE.get(reboot_mode, f"reboot the host ({reboot_mode})")
     place = stage.on + (f", as {stage.command_user}" if stage.command_user else "")
     place += f", in {stage.folder}" if stage.folder else ""
     return {
@@ -126,7 +147,7 @@ def describe_stage(stage: StageTable) -> str:
         "command": f"on {place}, for at most {limit}: {_format_words(stage.command)}",
         "copy": f"{stage.copy} to {stage.to} on {stage.on}",
         "download": f"all hosts fetch their updates side by side, for at most {limit}",
-        "reboot": f"reboot the host ({stage.reboot}), and wait for it up to {limit}",
+        "reboot": f"{reboot}, and wait for it up to {limit}",
         "check": f"check that {clause}",
         "wait": f"wait until {clause}, up to {limit}",
         "question": f"question:{gap}{stage.question}",
@@ -143,16 +164,6 @@ def _format_words(words: Sequence[str] | str) -> str:
     return " ".join(
         word if shlex.quote(text) == text else shlex.quote(word) for word, text in zip(words, bare, strict=True)
     )
-
-
-def describe_position(progress: RunbookProgress, task: StageTask) -> str:
-    """Return a text such as `Stage 4 of 6: stop app2`."""
-    key = get_rolled_back_key(task.key)
-    number = key.partition("/")[0]
-    if key != task.key:
-        return f"Rollback of stage {number}: {task.label}"
-    last = max((number for number, _ in list_stages(progress.runbook, progress.parameter_values)), default=number)
-    return f"Stage {number} of {last}: {task.label}"
 
 
 def describe_event(event: RunbookEvent) -> str:
@@ -201,7 +212,7 @@ def _list_notes(stage: StageTable) -> list[str]:
 
 def _describe_with_name(stage: StageTable, values: Mapping[str, ParameterValue]) -> str:
     """The name of a stage and what it does; a name that only repeats this is left out."""
-    description = describe_stage(stage)
+    description = describe_stage(stage, values)
     if stage.kind in ("action", "check", "wait") and stage.name.lower().removesuffix(" again") in description.lower():
         return description
     if stage.action and stage.on in ROLE_BY_SELECTOR and stage.name.startswith(stage.action):
@@ -217,13 +228,14 @@ def _fill_in(text: str, values: Mapping[str, ParameterValue]) -> str:
     return fill_placeholders(text, {name: values.get(name, name.upper()) for name in PLACEHOLDER_PATTERN.findall(text)})
 
 
-def present_worst_moment(stages: Sequence[DryRunStage]) -> Row | None:
+def present_worst_moment(stages: Sequence[DryRunStage], *, needs_name: bool = False) -> Row | None:
     """The grade of the whole run, with one sentence in which each reserve names its tier; None without a change."""
     if impact := combine_impacts(stages):
-        result = present_impact(impact, has_warnings=any(stage.has_warnings for stage in stages))
+        has_warnings = any(stage.has_warnings for stage in stages)
+        result = present_impact(impact, has_warnings=has_warnings, needs_name=needs_name)
     elif plan := next((stage.plan for stage in stages if stage.status == "ok" and stage.plan), None):
         impact = plan.impact
-        result = present_verdict(plan)
+        result = present_verdict(plan, needs_name=needs_name)
     else:
         return None
     return result._replace(value=f"at worst: {describe_reserves(impact)}")
@@ -233,11 +245,32 @@ def list_dry_run_warnings(stages: Iterable[DryRunStage]) -> list[str]:
     """What the operator should know before the start, although it stops nothing; each is named once."""
     warnings = []
     for stage in stages:
+        target = find_target(stage)
         checks = stage.plan.checks if stage.plan else filter(None, [stage.check])
         if stage.status == "ok":
-            warnings += [f"{check.name}: {abridge(check.actual)}" for check in checks if check.result == "warning"]
-        warnings += stage.reboot_risks.splitlines()
-    return list(dict.fromkeys(warnings))
+            subject = stage.plan.target if stage.plan else target
+            warnings += [(subject, abridge(check.finding)) for check in checks if check.result == "warning"]
+        warnings += [(target, risk) for risk in stage.reboot_risks.splitlines()]
+    return join_equal_warnings(warnings)
+
+
+def find_target(stage: DryRunStage) -> str:
+    """The target of its `each`, or else that of its plan; empty if it has neither."""
+    return stage.key.partition("/")[2].rpartition("/")[0] or (stage.plan.target if stage.plan else "")
+
+
+def join_equal_warnings(warnings: Iterable[tuple[str, str]]) -> list[str]:
+    """The texts of these pairs of a target and a text. Those that differ only in their target become one."""
+    groups: dict[tuple[str, ...], dict[str, str]] = {}
+    for text, target in {text: target for target, text in warnings}.items():
+        around_target = re.split(rf"(?<![\w-]){re.escape(target)}(?!\w)", text) if target else [text]
+        groups.setdefault(tuple(around_target), {})[text] = target
+    joined = []
+    for target_by_text in groups.values():
+        (text, _), *others = target_by_text.items()
+        names = join_names(target for _, target in others)
+        joined.append(f"{text.removesuffix('.')}. The same applies to {names}." if others else text)
+    return joined
 
 
 def _present_dry_stage(stage: DryRunStage) -> Row:

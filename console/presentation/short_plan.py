@@ -32,7 +32,7 @@ def present_short_plan(plan: Plan, width: int, details_hint: str = "", *, needs_
     blocks = (
         [*_present_decision(plan, width, needs_name=needs_name), *_present_new_node(plan, width)],
         [line for number, step in enumerate(plan.steps, 1) for line in _present_step(plan, number, step, width)],
-        [line for row in present_changed_lines(plan) for line in _present_changed_line(row, width)],
+        [line for row in present_changed_lines(plan) for line in present_changed_line(row, width)],
         _count_checks(plan, width, details_hint),
     )
     return [line for block in blocks if block for line in ((), *block)]
@@ -135,8 +135,8 @@ def _present_problems(checks: Iterable[Check], width: int) -> Iterator[Line]:
 
 
 def _describe_problem(check: Check) -> str:
-    expected = "" if check.unread_cause else abridge(check.expected)
-    return f"{check.name}: {abridge(check.actual)}" + (f" (expected: {expected})" if expected else "")
+    expected = abridge(check.expected) if check.names_expectation and not check.unread_cause else ""
+    return abridge(check.finding) + (f" (expected: {expected})" if expected else "")
 
 
 def _present_new_node(plan: Plan, width: int) -> Iterator[Line]:
@@ -150,7 +150,7 @@ def _present_new_node(plan: Plan, width: int) -> Iterator[Line]:
             yield from ((INDENT, INDENT, Span(line.value, StatusLevel.QUIET)) for line in row.details if line.value)
 
 
-def _present_changed_line(row: Row, width: int) -> list[Line]:
+def present_changed_line(row: Row, width: int) -> list[Line]:
     """Cut a line of a file into pieces that fit. `wrap` would take its backticks for marks."""
     length = max(MIN_TEXT_WIDTH, min(width, MAX_WIDTH) - len(INDENT.text))
     pieces = (row.value[start : start + length] for start in range(0, len(row.value), length))

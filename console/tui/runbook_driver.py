@@ -23,6 +23,7 @@ from console.change.values.action import ParameterValue
 from console.change.values.client_impact import read_service
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
+from console.presentation.runbook_outlook import RunbookOutlook
 from console.session import Session
 
 MAX_EVENTS = 500
@@ -38,6 +39,7 @@ class RunbookDriver:
         self.events: deque[tuple[datetime, RunbookEvent]] = deque(maxlen=MAX_EVENTS)
         """The events of the run with their times, the newest first."""
         self.run: RunbookRun | None = None
+        self.outlook: RunbookOutlook | None = None
         self.question: StageQuestion | None = None
         """The open question; the runbook waits for the answer."""
         self.task: StageTask | None = None
@@ -101,6 +103,16 @@ class RunbookDriver:
         return (time.monotonic() if self.is_active else self._ended_s) - self._began_s
 
     @property
+    def position(self) -> str | None:
+        """Such as `Machine 2 of 7: stop app2`; None before the first stage."""
+        return self.outlook.describe_position(self.task) if self.outlook and self.task else None
+
+    @property
+    def time_left(self) -> str | None:
+        """Such as `about 12 min left`; None while that is unknown."""
+        return self.outlook.describe_time_left(time.monotonic()) if self.outlook else None
+
+    @property
     def client_summary(self) -> str:
         """What clients have got since the start of the run; empty if there is nothing to report."""
         if self._clients is None:
@@ -140,6 +152,7 @@ class RunbookDriver:
 
     def run_in_background(self, run: RunbookRun) -> None:
         self.run = run
+        self.outlook = RunbookOutlook(run.progress, self._get_snapshot())
         self.question = None
         self.task = None
         self.plan = None
@@ -202,13 +215,14 @@ class RunbookDriver:
         self.change_signal.publish(self)
 
     def show_notice(self, event: RunbookEvent) -> None:
-        previous = self.events[0][1].action_event if self.events else None
-        if (previous and previous.is_minor) or (event.output and self.events and self.events[0][1].output):
+        if self.events and _is_replaced(self.events[0][1], event):
             self.events.popleft()
         self.events.appendleft((datetime.now(UTC), event))
-        if event.task is not None:
+        if self.outlook:
+            self.outlook.add_event(event, time.monotonic())
+        if event.task is not None and not event.is_omitted and event.kind != "left out":
             self._enter_stage(event.task, restart=event.kind == "stage")
-            if event.kind in ("done", "skipped", "left out"):
+            if event.kind in ("done", "skipped"):
                 self._durations_s[event.task.key] = self.get_duration_s(event.task.key) or 0.0
         if event.kind == "plan":
             self.plan = event.plan
@@ -225,3 +239,11 @@ class RunbookDriver:
             self.plan = None
             self._started_s.setdefault(task.key, time.monotonic())
             self._durations_s.pop(task.key, None)
+
+
+def _is_replaced(previous: RunbookEvent, event: RunbookEvent) -> bool:
+    """Whether the event takes the place of the previous one, as the new state of the same wait or output."""
+    before = previous.action_event
+    if before and before.is_progress:
+        return before.is_minor or bool(event.action_event and event.action_event.is_progress)
+    return bool(event.output and previous.output)

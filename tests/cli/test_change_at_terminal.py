@@ -93,6 +93,6 @@ def test_json_is_never_mixed_with_a_question(start: Start) -> None:
 def test_a_script_gets_all_details_and_no_question(tmp_path: Path, cluster: tuple[str, str]) -> None:
     code, text, _ = watchkeeper(tmp_path, *cluster, "plan", "drain", "app2")
     assert (code, text.splitlines()[-1]) == (0, "options for `run`: --yes --reason TEXT")
-    assert "  ok: lb1 accepts changes: yes (expected: yes)\n" in text
+    assert "  ok: lb1 accepts changes: yes\n" in text
     assert "  1: drain app2 on every load balancer\n" in text
     assert watchkeeper(tmp_path, *cluster, "run", "drain", "app2", typed="why\nyes\n")[0] == 2

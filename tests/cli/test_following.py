@@ -44,3 +44,18 @@ main()
     operator.read_until("choose (1 to 4) [wait]: ")
     operator.type("end-sessions")
     assert "\n  Drain app2: done" in operator.read_until(f"{NAME}> ")
+
+
+def test_a_runbook_is_confirmed_in_its_short_form_and_counts_its_machines(typing: Typing) -> None:
+    operator = typing(NAME)
+    operator.read_until(f"{NAME}> ")
+    operator.type("runbook run rolling-restart --reason test --param only=app1,db2")
+    short = operator.read_until("Type yes to run all stages")
+    assert "WARNING: at worst: can still lose 1 server; cannot lose another member" in short
+    assert "secondaries first, the Primary last: db2" in short
+    assert "every member replicates" not in short
+    operator.type("details")
+    assert "every member replicates" in operator.read_until("Type yes to run all stages")
+    operator.type("yes")
+    assert "Machine 1 of 2: restart app1" in operator.read_until("Machine 2 of 2: restart db2")
+    operator.read_until("Rolling restart: done")

@@ -34,7 +34,8 @@ def test_four_answers_find_eight_hosts(site: SimulatedSite) -> None:
 
 def test_four_answers_find_three_machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     table, _ = SimulatedSite(tmp_path, monkeypatch, THREE_MACHINES).write_file("pw1", answers=["pw2", *LOGIN, ""])
-    assert list(table["nodes"]) == ["pw1", "pw2", "pw1-app", "pw2-app", "pw3", "pw1-db", "pw2-db", "pw3-db"]
+    assert list(table["nodes"]) == ["pw1", "pw2", "pw1-app", "pw2-app", "pw3-app", "pw1-db", "pw2-db", "pw3-db"]
+    assert table["nodes"]["pw3-app"]["ssh"] == table["nodes"]["pw3-db"]["ssh"] == "pw3"
 
 
 def test_an_application_that_the_hosts_do_not_show_is_asked_for_once(site: SimulatedSite) -> None:

@@ -27,7 +27,8 @@ DASHBOARD = r"\A.*\[1( dashboard)?]"
 RUN_END = r"(?m)● Done in|^ +\S (FAILED|UNKNOWN|REFUSED)  |INPUT NEEDED|Ctrl\+R"
 STAGE_BUTTON = r"(?s)To run it, press Enter.*?  (?:Stop|Start)"
 STAGE_FORM = rf"{STAGE_BUTTON}|confirm +type"
-RUNBOOK_PROBLEM = r"Choose how to continue|to choose|Stage \d+ of \d+: (?!reboot)(?s:.*)Yes, continue"
+POSITION = r"(?:Stage|Machine|Node) \d+ of \d+: "
+RUNBOOK_PROBLEM = rf"Choose how to continue|to choose|{POSITION}(?!reboot)(?s:.*)Yes, continue"
 
 
 class Console(Terminal):
@@ -210,7 +211,7 @@ class Console(Terminal):
         """The stage that asks it, such as `stop app1`; None if the runbook is done."""
         action = r"(?:stop|start) (?:the [a-z ]+ \(\w+\)|\w+)(?=.*To run it)"
         asking = rf"{action}|patch \w+(?=.*Done, continue)|reboot \w+(?=.*Yes, continue)"
-        pattern = rf"(?s)Stage \d+ of \d+: (?!{re.escape(previous_stage)})({asking})|● DONE|{RUNBOOK_PROBLEM}"
+        pattern = rf"(?s){POSITION}(?!{re.escape(previous_stage)})({asking})|● DONE|{RUNBOOK_PROBLEM}"
         stage = self.wait_for(pattern, RUNBOOK_TIMEOUT_S)[1]
         assert not re.search(RUNBOOK_PROBLEM, self.screen), self.screen
         return stage

@@ -16,7 +16,7 @@ def test_a_stage_says_once_what_it_does() -> None:
     assert [row.value for row in present_stages(stages, {"member": "db4"}, {})][:4] == [
         "check that there are no critical findings",
         "add the application server (add-server)",
-        "wait until every app server serves, up to 120 s",
+        "wait until every app server serves, up to 2 min",
         "add the member (add-secondary db4)",
     ]
 

@@ -46,6 +46,7 @@ OTHER_SIZES = {
     "dashboard-tour": SIZES[1:],
     "topology": ("60x20", "80x24", "100x30", PICTURE_SIZE),
     "too-small": ("20x5",),
+    "flow-patch-night-plan": ("80x24", "100x30", PICTURE_SIZE),
 }
 SIZES_BY_SCREEN = {"replay": SIZES[1:], "flow": SIZES[1:], "replace": SIZES[1:]}
 COLOURED_CASES = {

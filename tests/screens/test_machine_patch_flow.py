@@ -32,6 +32,7 @@ SCREENS = [
     *(f"flow-machine-patch-{picture}" for picture in ("plan", "reboot", "result")),
     *(f"flow-demo-patch-{picture}" for picture in ("plan", "result")),
     *(f"flow-updates-{picture}" for picture in ("plan", "download", "result")),
+    "flow-patch-night-plan",
 ]
 
 
@@ -113,6 +114,23 @@ async def test_the_updates_are_counted_downloaded_and_named(
         runbook.submit_answer(runbook.question, Answer(choice="again"))
         await driver.see("Report: watchkeeper")
         await compare(driver, as_approved, "flow-updates-result")
+
+
+async def test_a_night_with_eight_different_machines_is_confirmed_on_one_screen(
+    as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts = simulate_hosts(monkeypatch)
+    kernel = PendingUpdate(name="kernel-core", part=UpdatedPart.KERNEL)
+    monkeypatch.setattr("tests.change.runbook.commands.find_machine", lambda node: node)
+    for count, name in enumerate(("app1", "app2", "app3", "db1", "db2", "db3", "lb1", "lb2")):
+        hosts.offer(name, kernel, *(PendingUpdate(name=f"lib{number}") for number in range(count)))
+    async with open_form(tmp_path, monkeypatch, lambda: open_console(tmp_path, "ann", failover=True)) as driver:
+        await driver.see("type shop")
+        await compare(driver, as_approved, "flow-patch-night-plan")
+        for size in ((100, 30), (120, 40)):
+            await driver.resize_terminal(*size)
+            await driver.see("reboot, if that is due")
+            await driver.until(lambda: driver.app.screen.query_one("#page").max_scroll_y == 0)
 
 
 async def wait_for_question(driver: Driver, stage: str) -> None:

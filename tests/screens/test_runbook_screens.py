@@ -223,6 +223,13 @@ def resumed(session: StillSession) -> dict[str, Any]:
     return {"progress": run, "told": told}
 
 
+def before_question(session: StillSession) -> dict[str, Any]:
+    """A stage with a question has begun, but nobody is asked yet."""
+    run = progress(targets={**TARGETS, "6": ("db2", "db3", "db1")})
+    run.runbook = run.runbook.choose_stage_kinds(run.parameter_values)
+    return {"progress": run, "told": [*gone_through(run, "1", "2", "3", "4"), (0.0, at(run, "6/db2/2", "stage"))]}
+
+
 def finished(session: StillSession) -> dict[str, Any]:
     run = progress("failover-drill", outcome="done")
     told = [
@@ -304,6 +311,7 @@ SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "list-unreadable": (calm(), lambda _: keys("r")),
     "reading-left": (calm(), lambda _: resume),
     "running": (draining(), runs(running)),
+    "before-question": (without_db2(), runs(before_question)),
     "asked": (calm(), runs(asked)),
     "asked-details": (calm(), then(runs(asked), "ctrl+e")),
     "asked-member": (calm(), runs(restarting)),

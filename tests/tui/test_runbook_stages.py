@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from console.tui.screens.runbooks.stage_list import StageRow, draw_stage_rows
-from console.tui.screens.runbooks.stages import ActiveStage, find_next_stage, list_progress_rows
+from console.tui.screens.runbooks.stages import ActiveStage, list_progress_rows
 from console.tui.widgets.styled_text import Cell
 from tests.tui.driver import Driver
 from tests.tui.scripted import progress
@@ -13,24 +13,14 @@ from tests.tui.test_runbook_driver import opened
 
 pytestmark = pytest.mark.thorough
 
-EXPECTED = {"4": ("app1", "app2"), "5": ("db2", "db1")}
-
 
 def test_a_target_is_done_although_its_question_about_a_reboot_was_not_needed() -> None:
-    run = progress(targets={"4": ("app1", "app2")})
+    run = progress(targets={"5": ("app1", "app2")})
     for number in range(1, 7):
-        run.stage_outcomes[f"4/app1/{number}"] = "left out" if number == 3 else "done"
-        run.stage_outcomes[f"4/app2/{number}"] = "left out"
+        run.stage_outcomes[f"5/app1/{number}"] = "left out" if number == 3 else "done"
+        run.stage_outcomes[f"5/app2/{number}"] = "left out"
     rows = list_progress_rows(run, {}, ActiveStage("", Cell(""), lambda keys: f"{10 * len(keys)} s"))
-    assert [(row.name, row.status.text) for row in rows[4:6]] == [("app1", "● 50 s"), ("app2", "○ omitted")]
-
-
-@pytest.mark.parametrize(
-    ("key", "title"),
-    [("3", "stop app1"), ("4/app1/1", "patch app1"), ("4/app2/6", "stop db2"), ("6", ""), ("back/4/app1/1/app1", "")],
-)
-def test_the_next_stage_is_known_before_its_targets_are_chosen(key: str, title: str) -> None:
-    assert find_next_stage(progress(), EXPECTED, key) == title
+    assert [(row.name, row.status.text) for row in rows[5:7]] == [("app1", "● 50 s"), ("app2", "○ omitted")]
 
 
 @pytest.mark.parametrize("height", [6, 14, 18])

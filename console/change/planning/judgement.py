@@ -156,8 +156,15 @@ def _check_work_is_moved(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Yield a failed check if the node still has work in any of its roles (rule 3)."""
     if work := list(list_work(snapshot, name)):
         fix = f"close this run and use `stop {name}`, which first hands over to other nodes"
-        actual = f"no, {' and '.join(work)}"
-        yield Check(name=f"{name} can be stopped", ok=False, actual=actual, expected="yes", fix=fix)
+        reason = " and ".join(work)
+        yield Check(
+            name=f"{name} can be stopped",
+            ok=False,
+            actual=f"no, {reason}",
+            expected="yes",
+            fix=fix,
+            failure=f"{name} cannot be stopped: {reason}",
+        )
 
 
 def _choose_hold(

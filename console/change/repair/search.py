@@ -123,7 +123,7 @@ class RepairSearch:
         if not plan.blocking_checks or self._is_unanswered(plan):
             return repair
         check = self._find_failed_host_check(plan) or plan.blocking_checks[0]
-        obstacle = clean(f"{check.name}: {check.actual}", MAX_CHECK_TEXT_LENGTH)
+        obstacle = clean(check.finding, MAX_CHECK_TEXT_LENGTH)
         return replace(
             repair, instruction=_describe_fix(check, repair.target), hosts=(repair.target,), obstacle=obstacle
         )

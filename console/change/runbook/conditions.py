@@ -158,7 +158,13 @@ def _check_findings(snapshot: Snapshot) -> Check:
 
 def _check_answer(name: str, snapshot: Snapshot) -> Check:
     answer = snapshot.availability.by_name[name]
-    return Check(name=f"{name} succeed", ok=answer.result is SuccessState.YES, actual=answer.describe(), expected="yes")
+    return Check(
+        name=f"{name} succeed",
+        ok=answer.result is SuccessState.YES,
+        actual=answer.describe(),
+        expected="yes",
+        failure=f"{name} are not seen to succeed: {answer.describe()}",
+    )
 
 
 def _check_balancers(snapshot: Snapshot) -> Check:
@@ -221,6 +227,7 @@ def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
         ok=bool(current and boot_id) and current != boot_id,
         actual=value,
         expected="yes",
+        failure=f"the host of {target} is not seen to have rebooted: {value.partition(', ')[2]}",
     )
 
 

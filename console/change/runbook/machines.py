@@ -95,10 +95,12 @@ def _find_stage_role(snapshot: Snapshot, name: str) -> str:
 def check_out_of_service(snapshot: Snapshot, name: str) -> Check:
     """The check that every role of this machine, or of the machine of this node, is out of service (rule 3)."""
     problem = "" if find_machine(snapshot.nodes, name) else "unknown, it is not in the cluster file"
+    failure = f"{name} is not in the cluster file" if problem else ""
     if serving := list_nodes_in_service(snapshot, name):
         problem = f"no, not {join_names(serving)}"
+        failure = f"still in service: {join_names(serving)}"
     title = f"every role of {get_machine_name(snapshot.nodes, name)} is out of service"
-    return Check(name=title, ok=not problem, actual=problem or "yes", expected="yes")
+    return Check(name=title, ok=not problem, actual=problem or "yes", expected="yes", failure=failure)
 
 
 def check_no_takeover(snapshot: Snapshot, name: str) -> Check:

@@ -219,6 +219,8 @@ class RunbookEvent(Immutable, kw_only=True):
     plan: Plan | None = None
     action_event: Event | None = None
     check: Check | None = None
+    is_omitted: bool = False
+    """For the kind `stage`: it will be left out, so it is not announced to people."""
     output: str = ""
     """The newest lines of a download. They are never stored."""
 

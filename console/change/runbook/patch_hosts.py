@@ -5,6 +5,7 @@ Only of the proposed command is it known what it installs. So only then are upda
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
+from console.base.values.abridged import Abridged
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names
 from console.change.actions.nodes import run_command
@@ -49,16 +50,18 @@ def predict_patch(
     hosts = list_patch_hosts(runbook, values, snapshot)
     proposed = (name for name, node in hosts.items() if is_proposed_command(snapshot, node, command))
     question_by_machine = {name: PendingUpdatesQuestion(hosts[name]) for name in proposed}
-    notes = []
+    notes: list[tuple[str, str]] = []
     refusal = None
     for name, question in question_by_machine.items():
         inspection = snapshot.get_inspection(question)
         if (updates := inspection.pending_updates) is None:
             notes.append((name, f"unknown until its lists are refreshed: {inspection.problem}"))
         else:
-            notes.append((name, f"{describe_updates(snapshot, name, updates)} (before a refresh)"))
+            pending = describe_updates(snapshot, name, updates)
+            notes.append((name, Abridged(f"{pending} (before a refresh)", pending)))
             refusal = refusal or find_series_change(snapshot, name, updates)
-    notes += [(name, f"left out: {reason}") for name, reason in list_left_out_machines(snapshot, hosts)]
+    for name, reason in list_left_out_machines(snapshot, hosts):
+        notes.append((name, Abridged(f"left out: {reason}", reason, label="left out")))
     warning = warn_of_own_machine(runbook, values, snapshot, hosts, "")
     notes += [(find_own_machine(snapshot) or "", warning)] if warning else []
     host_questions = map(CommandHostQuestion, hosts.values() if command.strip() else ())

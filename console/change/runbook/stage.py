@@ -25,7 +25,6 @@ from console.change.runbook.cluster_state import capture_state, list_outside_cha
 from console.change.runbook.command_folders import CommandFolders
 from console.change.runbook.commands import (
     convert_to_manual_task,
-    is_lab,
     list_command_runs,
     list_host_questions,
     list_start_questions,
@@ -58,6 +57,7 @@ from console.change.runbook.error import (
 )
 from console.change.runbook.failed_trial import TrialRepair
 from console.change.runbook.machine_log import RESTORED_NOTE
+from console.change.runbook.omission import explain_omission, will_be_omitted
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
     DEFAULT_CHOICES,
@@ -88,7 +88,6 @@ from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.stale_processes import read_process_ids
 from console.change.runbook.tables import PLACEHOLDER_PATTERN, StageTable
 from console.change.runbook.target import check_condition, describe_target
-from console.change.runbook.tiers import explain_absent_tier
 from console.change.runbook.trial import ServerTrials
 from console.change.runbook.work_conditions import list_start_questions_of_target, list_work_questions
 from console.change.values.action import ParameterValue
@@ -99,7 +98,6 @@ from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion
 from console.cluster.snapshot.services import list_service_peers
-from console.watch.inspection.file_copies import LAB_REFUSAL
 
 POLL_INTERVAL_S = 0.5
 RECOVERY_TIMEOUT_S = 10.0
@@ -149,7 +147,7 @@ class StageRunner:
             return
         plans_change = bool(task.stage.planned_action) and not has_begun
         # A stage that is left out must not delay the return of its node, which may be the cure.
-        seems_needless = bool(self._explain_omission(task, self._session.snapshot))
+        seems_needless = bool(explain_omission(task, self._session.snapshot, progress))
         if not has_begun and not seems_needless:
             await self._check_trials(task)
         snapshot, postponed = await self._compare(task) if plans_change else (await self._read_before(task), ())
@@ -159,13 +157,16 @@ class StageRunner:
         )
         reached = await self._add_target_facts(reached, task, snapshot)
         await self._context.record(replace(reached, process_ids=await read_process_ids(self._session, task)))
-        yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(task.stage.says))
+        is_omitted = not has_begun and will_be_omitted(task, snapshot, progress)
+        yield RunbookEvent(
+            kind="stage", task=task, message=task.fill_placeholders(task.stage.says), is_omitted=is_omitted
+        )
         for change in (*postponed, *await self._follow_manual_downtime(task.stage)):
             await self._context.record(events.OutsideChangeNoticed(stage=task.key, message=change))
             yield RunbookEvent(kind="changed", task=task, message=change)
         if not has_begun:
             await self._check_reboot(task, snapshot)
-            if reason := self._explain_omission(task, snapshot) or await self._prepare_reboot(task, snapshot):
+            if reason := explain_omission(task, snapshot, progress) or await self._prepare_reboot(task, snapshot):
                 await self._patches.judge_reboot(task)
                 await self._context.record_stage_end(task, "left out", reason)
                 yield RunbookEvent(kind="left out", task=task, message=reason)
@@ -235,7 +236,7 @@ class StageRunner:
         """Leave out all stages of a target with one record, so that no resumed run has only a part of them."""
         reached = events.StageReached(stage=task.key, title=task.title, cluster_state=self._context.cluster_state)
         await self._context.record(replace(reached, is_compared=not self._progress.last_cluster_state))
-        yield RunbookEvent(kind="stage", task=task)
+        yield RunbookEvent(kind="stage", task=task, is_omitted=True)
         _, *others = list_target_tasks(self._progress.runbook, task)
         await self._context.record_stage_end(task, "left out", reason, further_stages=(each.key for each in others))
         yield RunbookEvent(kind="left out", task=task, message=reason)
@@ -377,15 +378,6 @@ class StageRunner:
             self._rechecked_keys.add(task.key)
             raise RecheckRequested  # a package has started a service, whose stop is then repeated
         return ""
-
-    def _explain_omission(self, task: StageTask, snapshot: Snapshot) -> str:
-        """Why the stage is left out; empty if it is not."""
-        if task.stage.unless and (check := check_condition(task.stage.unless, snapshot, task, self._progress)).ok:
-            return f"{check.name}: {check.actual}"
-        if task.stage.copy and is_lab(snapshot):
-            return LAB_REFUSAL
-        absence = explain_absent_tier(snapshot, task.stage, task.fill_placeholders(task.stage.on))
-        return absence or task.explain_missing_role(snapshot)
 
     async def _compare(self, task: StageTask) -> tuple[Snapshot, tuple[str, ...]]:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted.

@@ -1,15 +1,17 @@
 """What clients got between two moments: the one before-and-after value of runs, drills and runbooks."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from msgspec import field
 
 from console.base.values.duration import format_rounded_duration, format_short_duration
 from console.base.values.immutable import Immutable
-from console.base.values.text import pluralize
+from console.base.values.text import join_names, pluralize
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Balancer, Health, Snapshot, Traffic
 from console.cluster.snapshot.outcomes import add_up
+
+LOST_CONNECTIONS = "lost any open connections"
 
 
 class ServiceReading(Immutable, kw_only=True):
@@ -139,7 +141,19 @@ class ClientImpact(Immutable, kw_only=True):
         """Return which requests were not counted, or the result of the probes if they are the only measurement."""
         if self.requests is None and self.probes.succeeded and not (self.probes.failed or self.outage):
             return f"{pluralize(self.probes.succeeded, 'test request')} to the site, none failed"
-        return f"requests not counted: {', '.join(self.missing_data_notes)}"
+        return f"requests not counted: {', '.join(_join_equal_notes(self.missing_data_notes))}"
+
+
+def _join_equal_notes(notes: Sequence[str]) -> Iterator[str]:
+    """Notes on lost connections that differ only in their load balancer become one."""
+    names_by_loss: dict[str, list[str]] = {}
+    for note in notes:
+        name, _, loss = note.partition(" ")
+        if loss.startswith(LOST_CONNECTIONS):
+            names_by_loss.setdefault(loss, []).append(name)
+        else:
+            yield note
+    yield from (f"{join_names(names)} {loss}" for loss, names in names_by_loss.items())
 
 
 def add_probe_failures(text: str, counted: Traffic, probes: Traffic) -> str:
@@ -201,7 +215,7 @@ def _describe_moves(before: ServiceReading, after: ServiceReading) -> Iterator[s
     """Yield a note for each virtual address that has moved: no load balancer counts the connections that broke."""
     for address, holder in before.holder_by_address.items():
         if after.holder_by_address.get(address, holder) != holder:
-            yield f"{holder} lost any open connections when {address} moved"
+            yield f"{holder} {LOST_CONNECTIONS} when {address} moved"
 
 
 def find_primary_change(before: ServiceReading | None, after: ServiceReading | None) -> PrimaryChange | None:

@@ -15,7 +15,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.base.system.error import OperatorError
-from console.base.values.abridged import Abridged
+from console.base.values.abridged import Abridged, abridge
 from console.base.values.identity_cache import cache_by_identity
 from console.base.values.immutable import Immutable, Uncompared, list_compared_fields
 from console.base.values.reason import PASSING_CAUSES, ReasonCode, classify
@@ -62,6 +62,8 @@ class Check(Immutable, kw_only=True):
     actual: str = field(name="value")
     expected: str = field(name="limit")
     fix: str = ""
+    failure: str = ""
+    """What is wrong if it has failed. A name that is a claim needs this, because it would say the opposite."""
     is_warning_only: bool = field(name="warns", default=False)
     is_harm: bool = False
     """Whether its warning names a harm that the plan knows and cannot prevent. The plan is then not safe."""
@@ -125,9 +127,23 @@ class Check(Immutable, kw_only=True):
             return "ok"
         return "warning" if self.is_warning_only else "failed"
 
+    @property
+    def finding(self) -> str:
+        """What was found: `NAME: FOUND`, or what is wrong."""
+        if self.failure and not self.ok and not self.unread_cause:
+            return self.failure
+        return Abridged(f"{self.name}: {self.actual}", f"{self.name}: {abridge(self.actual)}")
+
+    @property
+    def names_expectation(self) -> bool:
+        """Whether `expected` adds anything to the finding."""
+        return self.expected not in ("", "yes")
+
     def describe(self) -> str:
-        """`NAME: FOUND (expected: EXPECTED)`."""
-        return f"{self.name}: {self.actual}" + (f" (expected: {self.expected_text})" if self.expected_text else "")
+        """`NAME: FOUND (expected: EXPECTED)`, or what is wrong with its fix."""
+        if self.names_expectation:
+            return f"{self.finding} (expected: {self.expected_text})"
+        return f"{self.finding} (fix: {self.fix})" if self.fix and not self.ok else str(self.finding)
 
 
 def merge_checks(checks: Iterable[Check], further: Iterable[Check]) -> list[Check]:

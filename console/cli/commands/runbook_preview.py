@@ -21,10 +21,13 @@ from console.cli.commands.change import EXIT_CODES
 from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import UsageError
+from console.cli.output import tables
+from console.cli.output.plan_text import print_lines
 from console.cli.output.tables import format_row, print_labelled_values
+from console.presentation.lines import Span
 from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
-from console.presentation.rows import Row
+from console.presentation.rows import Row, StatusLevel
 from console.presentation.runbooks import (
     DRY_RUN_STATUS,
     list_dry_run_warnings,
@@ -33,8 +36,16 @@ from console.presentation.runbooks import (
     present_hosts,
     present_machines,
 )
+from console.presentation.short_dry_run import (
+    NodesByMachine,
+    list_visited_machines,
+    present_outline,
+    present_short_dry_run,
+)
 from console.presentation.short_plan import describe_reserves
 from console.session import Session
+
+DETAILS_ANSWER = "details"
 
 
 def print_dry_run_json(stages: Sequence[DryRunStage]) -> None:
@@ -65,7 +76,21 @@ async def print_dry_run(
         if is_for_people:
             impact = impact._replace(value=describe_reserves(worst))
         echo(f"overall     worst {format_row(impact)}")
-    if is_for_people and not all(values[p.name] for p in book.table.parameters if p.proposal):
+    if is_for_people:
+        await _print_proposals(session, book, values)
+
+
+def _print_short_dry_run(
+    book: Runbook, stages: Sequence[DryRunStage], machines: NodesByMachine, *, needs_name: bool
+) -> None:
+    width = tables.stdout.width
+    summary = present_short_dry_run(book, stages, machines, width, needs_name=needs_name)
+    hint = (Span(f"The answer {DETAILS_ANSWER} shows the result of every stage.", StatusLevel.QUIET),)
+    print_lines([*summary, (), *present_outline(book, stages, width), (), hint])
+
+
+async def _print_proposals(session: Session, book: Runbook, values: Mapping[str, ParameterValue]) -> None:
+    if not all(values[p.name] for p in book.table.parameters if p.proposal):
         for name, line in (await read_proposals(session, book)).items():
             echo(f"To let the console do the work, add: --param {shlex.quote(f'{name}={line}')}")
 
@@ -88,13 +113,20 @@ async def confirm_dry_run(
     stages = await session.read_and_dry_run(book, values, progress)
     if not any(stage.status == "ok" and stage.plan for stage in stages):
         return ()
-    await print_dry_run(session, book, values, stages)
-    for warning in list_dry_run_warnings(stages):
-        echo(f"warning: {clean(warning, limit=1000)}", err=True)
     would_stop = any(stage.status == "refused" for stage in stages)
     expected = session.cluster if would_stop or needs_typed_name(stages) else "yes"
+    if sys.stdout.isatty():
+        machines = {} if progress else list_visited_machines(book, values, session.snapshot)
+        _print_short_dry_run(book, stages, machines, needs_name=expected != "yes")
+        await _print_proposals(session, book, values)
+    else:
+        await print_dry_run(session, book, values, stages)
+        for warning in list_dry_run_warnings(stages):
+            echo(f"warning: {clean(warning, limit=1000)}", err=True)
     prompt = f"Type {expected} to run {'the stages up to the refused one' if would_stop else 'all stages'}"
-    typed = await ask_operator(partial(click.prompt, prompt, default="", show_default=False, err=True))
+    ask = partial(click.prompt, prompt, default="", show_default=False, err=True)
+    while (typed := await ask_operator(ask)) == DETAILS_ANSWER != session.cluster:
+        await print_dry_run(session, book, values, stages)
     if typed not in (expected, session.cluster):
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])

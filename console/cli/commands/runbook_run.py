@@ -3,7 +3,7 @@
 import shlex
 import sys
 from collections.abc import Sequence
-from contextlib import aclosing
+from contextlib import ExitStack, aclosing
 from functools import partial
 
 import click
@@ -29,12 +29,13 @@ from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import list_warnings, print_event, print_plan_to_confirm
+from console.cli.output.runbook_progress import RunbookDisplay
 from console.cli.output.tables import print_labelled_values
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.config.clusterfile import ClusterFile
 from console.presentation.plan_json import event_to_json, plan_to_json
 from console.presentation.plans import present_check
-from console.presentation.runbooks import describe_event, describe_position, present_machine_results
+from console.presentation.runbooks import present_machine_results
 from console.session import Session
 
 FAILED_STAGE_CHOICES: dict[str, tuple[OperatorChoice, str]] = {
@@ -189,23 +190,28 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
     """
     printed_output: Sequence[str] = ()
     clients = run.begin_tally()
+    display = RunbookDisplay(run.progress, session.snapshot)
+    is_for_person = sys.stdout.isatty() and not as_json
     async with aclosing(run.execute()) as events:
-        with stop_on_signals(run.stop):
+        with stop_on_signals(run.stop), ExitStack() as stack:
+            stack.callback(display.hide_wait)
             async for event in events:
+                display.hide_wait()
                 clients.add_event(event, lambda: session.snapshot)
                 step_event = event.action_event
                 if (step_event or event.output) and not as_json:
                     output = step_event.output if step_event else event.output
                     with ignore_output_errors():
                         printed_output = _print_new_output(output.splitlines(), printed_output)
-                if event.output or (step_event and step_event.is_minor):
+                if event.output:
                     continue
                 with ignore_output_errors():
                     if event.kind in ("finished", "stopped") and not as_json:  # the outcome is last
-                        print_labelled_values(present_machine_results(run.progress.machines.list_rows()), "  ")
-                        if clients.summary:
-                            echo(f"  Clients in all stages: {clean(clients.summary, limit=1000)}")
-                    _print_progress(event, run, as_json)
+                        _print_results(run, clients.summary)
+                    if is_for_person:
+                        display.show(event)
+                    else:
+                        _log_event(event, run, as_json)
                 if step_event and step_event.choices:
                     for change in (change for change in session.open_runs if change.id == step_event.run_id):
                         change.answer(await ask_step_timeout_choice(step_event, as_json))
@@ -217,6 +223,12 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
     return EXIT_NEEDS_MANUAL_CHECK if has_changed else EXIT_CODES[Outcome.REFUSED]
 
 
+def _print_results(run: RunbookRun, client_summary: str) -> None:
+    print_labelled_values(present_machine_results(run.progress.machines.list_rows()), "  ")
+    if client_summary:
+        echo(f"  Clients in all stages: {clean(client_summary, limit=1000)}")
+
+
 def _print_new_output(lines: Sequence[str], printed: Sequence[str]) -> Sequence[str]:
     """Print the end of a command's output, without the lines that were printed before; return all of that end."""
     overlaps = (count for count in range(len(printed), 0, -1) if printed[-count:] == lines[:count])
@@ -225,23 +237,22 @@ def _print_new_output(lines: Sequence[str], printed: Sequence[str]) -> Sequence[
     return lines
 
 
-def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:
-    """Print one event of a runbook: as JSON, as a sentence at a terminal, or else with keys and kinds for scripts."""
-    is_for_person = sys.stdout.isatty()
+def _log_event(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:
+    """Print one event of a runbook for scripts: as JSON, or else with the keys of stages and the kinds of events."""
+    if event.action_event and event.action_event.is_minor:
+        return
     if as_json:
         echo_json(_event_to_json(event, run))
     elif event.action_event:
         print_event(event.action_event)
     elif check := event.check:
-        print_labelled_values([present_check(check, is_brief=is_for_person)], "  ")
+        print_labelled_values([present_check(check)], "  ")
     elif event.kind == "stage" and (task := event.task):
-        echo(clean(describe_position(run.progress, task) if is_for_person else f"{task.key}  {task.title}"))
+        echo(clean(f"{task.key}  {task.title}"))
         for line in event.message.splitlines():  # it may have several paragraphs
             echo(f"  {clean(line, limit=1000)}".rstrip())
     elif event.kind != "plan":
-        text = describe_event(event) if is_for_person else f"{event.kind}: {event.message}"
-        if text:
-            echo(f"  {clean(text, limit=1000)}")
+        echo(f"  {clean(f'{event.kind}: {event.message}', limit=1000)}")
 
 
 def _event_to_json(event: RunbookEvent, run: RunbookRun) -> dict[str, object]:

@@ -19,32 +19,42 @@ def can_show_progress() -> bool:
     return sys.stdout.isatty() and has_symbols() and not tables.stdout.is_dumb_terminal
 
 
-class ProgressDisplay:
-    """The steps and a bar, which are replaced by the steps and the outcome at the end."""
+class TransientLines:
+    """Lines at the end of the output that are replaced in place, and leave no trace."""
 
-    def __init__(self, run: Run) -> None:
-        self._run = run
+    def __init__(self) -> None:
         self._live: Live | None = None
 
-    def show(self) -> None:
+    def show_lines(self, lines: list[Line]) -> None:
         if self._live is None:
             self._live = Live(console=tables.stdout, auto_refresh=False, transient=True, redirect_stdout=False)
         with ignore_output_errors():
-            self._live.update(convert_lines(self._present()))
+            self._live.update(convert_lines(lines))
             self._live.start()
             self._live.refresh()
+
+    def hide(self) -> None:
+        """Remove the lines, and show the cursor again."""
+        with ignore_output_errors():
+            if self._live:
+                self._live.stop()
+        self._live = None
+
+
+class ProgressDisplay(TransientLines):
+    """The steps and a bar, which are replaced by the steps and the outcome at the end."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__()
+        self._run = run
+
+    def show(self) -> None:
+        self.show_lines(self._present())
 
     async def redraw(self) -> None:
         """Update the times, unless a question is on the terminal."""
         if self._live:
             self.show()
-
-    def hide(self) -> None:
-        """Remove the display, and show the cursor again."""
-        with ignore_output_errors():
-            if self._live:
-                self._live.stop()
-        self._live = None
 
     def keep(self) -> None:
         """Leave the present state on the terminal, so that other text can follow."""

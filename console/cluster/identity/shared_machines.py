@@ -16,6 +16,7 @@ Nodes that no rule joins need not be apart: `is_same_machine` in snapshot/machin
 Example: pw1, pw1-app and pw1-db have `ssh = "pw1"`, so they are on the machine pw1 by rule 1, also while it is off.
 """
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
@@ -28,6 +29,7 @@ from console.cluster.layout import Layout, NodeLine, ServiceIdentity
 lazy from console.cluster.views import HostView
 
 DEFAULT_SSH_PORT = 22
+ROLE_SUFFIX_PATTERN = re.compile(r"-(lb|app|db)$")
 
 
 class _Destination(NamedTuple):
@@ -221,7 +223,7 @@ def _group_linked_nodes(nodes: Sequence[NodeLine], links: Iterable[Iterable[str]
 def _propose_name(group: Sequence[NodeLine], ssh_host_by_node: Mapping[str, str]) -> str:
     """Return a name for the machine of these nodes: the one it already has, or else the short name of its host.
 
-    It is empty if the machine only has IP addresses.
+    If it only has IP addresses, that is what its nodes share before the suffixes of their roles, or else empty.
     """
     if len(group) == 1:
         return group[0].name
@@ -230,5 +232,8 @@ def _propose_name(group: Sequence[NodeLine], ssh_host_by_node: Mapping[str, str]
     hosts = [ssh_host_by_node[node.name] for node in group if node.name in ssh_host_by_node]
     hosts += [normalize_host(split(node.address)[0]) for node in group]
     host = next((host for host in hosts if not is_ip(host) and not _is_local(host)), "")
+    if not host:
+        stems = {ROLE_SUFFIX_PATTERN.sub("", node.name) for node in group}
+        return stems.pop() if len(stems) == 1 else ""
     short_name = host.partition(".")[0]
     return next((node.name for node in group if normalize_host(node.name) in (host, short_name)), short_name)

@@ -28,7 +28,7 @@ async def interrupt_start(session: Session, node: str) -> str:
 @pytest.mark.parametrize(
     ("event", "reason"),
     [
-        ("election", "db3 can be stopped: no, it is the Primary"),
+        ("election", "db3 cannot be stopped: it is the Primary"),
         ("backup", "backup lock on db3: locked"),
         ("other unit", "process of db3: its service runs db1"),
         ("bad file", "configuration of db3: syntax error"),
@@ -61,7 +61,7 @@ async def test_the_rollback_of_a_start_does_not_stop_a_server_that_gets_requests
 ) -> None:
     await session.plugins.get_service("app2").turn("stop")
     run_id = await stop_after_step(session, 1, "start", "app2")
-    assert "app2 can be stopped: no, it gets requests" in await finish(session.undo(run_id, SCRIPT), Outcome.REFUSED)
+    assert "app2 cannot be stopped: it gets requests" in await finish(session.undo(run_id, SCRIPT), Outcome.REFUSED)
     assert world.stopped_nodes == set()
 
 
@@ -70,7 +70,7 @@ async def test_the_rollback_of_a_start_does_not_stop_a_load_balancer_that_has_th
         run_id = await interrupt_start(session, "lb1")
         await session.plugins.get_failover_plugin("lb1").turn("start")
         await session.plugins.get_failover_plugin("lb2").turn("stop")
-        assert "lb1 can be stopped: no, it holds" in await finish(session.undo(run_id, SCRIPT), Outcome.REFUSED)
+        assert "lb1 cannot be stopped: it holds" in await finish(session.undo(run_id, SCRIPT), Outcome.REFUSED)
         assert world.stopped_nodes == set()
 
 

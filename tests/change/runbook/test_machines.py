@@ -48,6 +48,10 @@ async def test_three_machines_get_three_reboots(tmp_path: Path) -> None:
         operator = Rebooter()
         run, events = await followed(await start_patch(session, operator))
     assert run.progress.outcome == "done", events[-1].message
+    assert {event.plan.title for event in events if event.plan and event.plan.text_to_type} <= {"Stop lb1", "Start lb1"}
+    announced = {event.task.key for event in events if event.kind == "stage" and not event.is_omitted}
+    omitted = {event.task.key for event in events if event.kind == "left out"}
+    assert (announced & omitted, "5/pw3/2" in omitted) == (set(), True)
     assert operator.rebooted == ["pw2", "pw3", "pw1"]
     assert world(CLUSTER).term - term == count_elections(stages) == 1
     assert (list_leftovers(), operator.warnings, told(events, "changed")) == (set(), [], [])

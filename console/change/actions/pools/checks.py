@@ -116,6 +116,9 @@ def _check_writable(balancer: Balancer) -> Check:
         ok=balancer.writable is True,
         actual={True: "yes", False: f"no: {problem}", None: "unknown"}[balancer.writable],
         expected="yes",
+        failure=f"it is unknown whether {balancer.name} accepts changes"
+        if balancer.writable is None
+        else f"{balancer.name} accepts no changes: {problem}",
         fix=fix,
     ).mark_if_unanswered(reason)
 
@@ -218,11 +221,17 @@ def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]
     for protocol, (balancer, backend) in product(protocols, backends):
         pool = snapshot.find_backend(balancer, backend)
         if reason := find_unsupported_reason(pool, protocol):
-            name = f"{balancer} can {CAPABILITIES[protocol].action_description} in {backend} without a reload"
+            work = f"{CAPABILITIES[protocol].action_description} in {backend} without a reload"
             fix = f"make this change in the configuration of {balancer}, and reload it"
             if pool and pool.closed_line:
                 fix += ", or let plans write that file; `watchkeeper config test` shows what they lack"
-            yield Check(name=name, ok=False, actual=reason, expected="yes", fix=fix)
+            is_unknown = reason.startswith("unknown")
+            failure = (
+                f"it is unknown whether {balancer} can {work}" if is_unknown else f"{balancer} cannot {work}: {reason}"
+            )
+            yield Check(
+                name=f"{balancer} can {work}", ok=False, actual=reason, expected="yes", fix=fix, failure=failure
+            )
 
 
 def check_drains_are_kept(snapshot: Snapshot, name: str, balancers: Collection[str]) -> Iterator[Check]:

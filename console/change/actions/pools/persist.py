@@ -261,10 +261,17 @@ def _report_obstacles(obstacles: Sequence[Obstacle], effect: str) -> PoolChange:
     if known := [obstacle for obstacle in obstacles if obstacle not in unread]:
         balancers = join_names(obstacle.balancer for obstacle in known)
         first = known[0]
-        actual = f"not on {balancers}: {classify(first.reason).problem}"
-        fix = first.fix
+        problem = classify(first.reason).problem
         checks.append(
-            Check(name=LASTING_CHECK_NAME, ok=False, actual=actual, expected="yes", fix=fix, is_warning_only=True)
+            Check(
+                name=LASTING_CHECK_NAME,
+                ok=False,
+                actual=f"not on {balancers}: {problem}",
+                expected="yes",
+                fix=first.fix,
+                failure=f"the change does not last through a reload of {balancers}: {problem}",
+                is_warning_only=True,
+            )
         )
         risks.append(Risk(RiskKind.WEAKNESS, f"the next reload of {balancers} {effect}"))
     return PoolChange(checks=tuple(merge_checks((), checks)), risks=tuple(risks))

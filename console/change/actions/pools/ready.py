@@ -70,6 +70,7 @@ def _check_not_disabled(server: AppServer) -> Iterator[Check]:
             ok=False,
             actual=f"no: {explain_disabled_entries(disabled)}",
             expected="yes",
+            failure=f"`ready` cannot put {server.name} back into service: {explain_disabled_entries(disabled)}",
             fix=_describe_enabling(disabled[0]),
         )
 

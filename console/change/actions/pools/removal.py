@@ -75,8 +75,15 @@ def _check_deletable(server: AppServer, by_reload: tuple[EditAndReload, ...]) ->
     for entry in server.entries:
         lacks_reload = entry.is_deleted_by_reload and all(each.balancer != entry.balancer for each in by_reload)
         if reason := entry.refuses_deletion or ("it follows DNS" if lacks_reload else ""):
-            name = f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload"
-            yield Check(name=name, ok=False, actual=f"no: {reason}", expected="yes", fix=fix)
+            work = f"delete {entry.backend}/{entry.server} without a reload"
+            yield Check(
+                name=f"{entry.balancer} can {work}",
+                ok=False,
+                actual=f"no: {reason}",
+                expected="yes",
+                fix=fix,
+                failure=f"{entry.balancer} cannot {work}: {reason}",
+            )
 
 
 def _make_delete_step(server: AppServer, by_reload: tuple[EditAndReload, ...]) -> Step:

@@ -54,6 +54,7 @@ def _check_partly_deleted(server: AppServer, plan: Plan) -> Iterator[Check]:
             ok=False,
             actual="no",
             expected="yes",
+            failure=f"{server.name} is deleted in some backends, and not in maintenance in the others",
             fix=f"close this run, and run `remove-server {server.name}` again",
         )
 

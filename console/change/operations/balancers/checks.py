@@ -103,7 +103,14 @@ def check_successor_balancer(snapshot: Snapshot, name: str, source: str, *, with
         problem = "it drops packets for the virtual address"
         fix = f"remove vrrp_strict or no_accept from the failover configuration of {name}, then run `restart {name}`"
     value = f"no, {problem}" if problem else "yes"
-    return Check(name=f"{name} can serve the clients", ok=not problem, actual=value, expected="yes", fix=fix)
+    return Check(
+        name=f"{name} can serve the clients",
+        ok=not problem,
+        actual=value,
+        expected="yes",
+        fix=fix,
+        failure=f"{name} cannot serve the clients: {problem}" if problem else "",
+    )
 
 
 def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
@@ -150,6 +157,7 @@ def check_balancer_writable(snapshot: Snapshot, name: str) -> Iterator[Check]:
             name=f"{name} accepts changes",
             ok=False,
             actual=balancer.read_only_reason or "no",
+            failure=": ".join(filter(None, (f"{name} accepts no changes", balancer.read_only_reason))),
             expected="yes",
             fix=describe_access_fix(name),
         )
@@ -181,7 +189,14 @@ def _check_election(snapshot: Snapshot, name: str) -> Iterator[Check]:
         return
     if host.unchecked_reason:
         value = f"not checked: {host.unchecked_reason}"
-        yield Check(name=f"{host.title} accepts packets", ok=False, actual=value, expected="yes", is_warning_only=True)
+        yield Check(
+            name=f"{host.title} accepts packets",
+            ok=False,
+            actual=value,
+            expected="yes",
+            failure=f"it is not checked whether {host.title} accepts packets: {host.unchecked_reason}",
+            is_warning_only=True,
+        )
     if host.failing_checks:
         value = join_names(host.failing_checks)
         yield Check(
@@ -217,7 +232,10 @@ def _check_address(shared: VirtualAddress, own: FailoverStatus) -> Iterator[Chec
     )
     if own.node in holders and not own.reason and not own.find_router(address):
         fix = "correct `addresses` in the cluster file" if own.is_running else f"run `start {own.node}` first"
-        yield Check(name=f"{own.title} controls {address}", ok=False, actual="no", expected="yes", fix=fix)
+        failure = f"{own.title} does not control {address}"
+        yield Check(
+            name=f"{own.title} controls {address}", ok=False, actual="no", expected="yes", fix=fix, failure=failure
+        )
     states = "".join(f"; {host.title}: {host.role}" for host in others if not successors)
     yield Check(
         name=f"other hosts for {address}",

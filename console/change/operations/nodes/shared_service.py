@@ -65,7 +65,9 @@ def _check_peer(snapshot: Snapshot, node: Node, peer: Node) -> Iterator[Check]:
         fix = f"add `failover` to the [[nodes]] table of {peer.name}; or {BY_HAND_FIX}"
     if work:
         name = f"{peer.name} can stop with the service of {node.name}"
-        yield Check(name=name, ok=False, actual=f"no, {' and '.join(work)}", expected="yes", fix=fix)
+        reason = " and ".join(work)
+        failure = f"{peer.name} cannot stop with the service of {node.name}: {reason}"
+        yield Check(name=name, ok=False, actual=f"no, {reason}", expected="yes", fix=fix, failure=failure)
 
 
 def _check_successors(snapshot: Snapshot, node: Node, peers: Sequence[Node]) -> Iterator[Check]:

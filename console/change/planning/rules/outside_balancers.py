@@ -90,7 +90,14 @@ def _describe_deadline(plan: Plan, *, is_stop: bool) -> Iterator[Remark]:
         yield Risk(RiskKind.CLIENT_HARM, f"{plan.target} is stopped at the deadline even if it still gets requests")
     elif ends_sessions:
         fix = f"only a stop ends them: use `stop {plan.target} --at-deadline {END_SESSIONS}`"
-        yield Check(name="a flag can end sessions", ok=False, actual="no", expected="yes", fix=fix)
+        yield Check(
+            name="a flag can end sessions",
+            ok=False,
+            actual="no",
+            expected="yes",
+            fix=fix,
+            failure="a flag cannot end sessions",
+        )
     elif is_stop:
         option = f"--at-deadline {END_SESSIONS}"
         yield Abridged(f"If requests do not end, `{option}` stops it anyway, after a typed confirmation.")

@@ -44,7 +44,14 @@ def _check_running_node(snapshot: Snapshot, name: str) -> Iterator[Check]:
         if role and role.health is Health.DOWN:
             actual = f"its service runs, but it is down: {get_reason(role)}"
             fix = f"find the cause with `logs {name}`, or run `restart {name}`"
-            yield Check(name=f"{name} works", ok=False, actual=actual, expected="yes", fix=fix)
+            yield Check(
+                name=f"{name} works",
+                ok=False,
+                actual=actual,
+                expected="yes",
+                fix=fix,
+                failure=f"{name} does not work: {actual}",
+            )
             return
     if server:
         yield from _check_clients(server)
@@ -52,7 +59,14 @@ def _check_running_node(snapshot: Snapshot, name: str) -> Iterator[Check]:
 
 def _check_clients(server: AppServer) -> Iterator[Check]:
     for obstacle, fix in _list_obstacles(server):
-        yield Check(name=f"{server.name} serves clients", ok=False, actual=f"no: {obstacle}", expected="yes", fix=fix)
+        yield Check(
+            name=f"{server.name} serves clients",
+            ok=False,
+            actual=f"no: {obstacle}",
+            expected="yes",
+            fix=fix,
+            failure=f"{server.name} serves no clients: {obstacle}",
+        )
         return
 
 

@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 
@@ -136,12 +136,12 @@ class Site:
                 if other.machine and (host.ips & other.machine.ips or any(map(is_loopback, host.ips))):
                     return replace(host, destination=other.destination, machine=other.machine)
             names = names_by_address[host.address]
-            plain_names = filter(is_plain_host, (host.name, *names))
+            plain_names = filter(is_plain_host, (*_list_own_names(host, names), *names))
             destinations = [*self.reader.list_aliases(names), *(user_prefix + name for name in plain_names)]
             async with slots:
                 return await find_login(shells, host, list(dict.fromkeys(destinations)), referrer)
 
-        added = [self._reserve_name(server, role, names_by_address[server.address]) for server in servers]
+        added = list(self._reserve_names(servers, role, names_by_address))
         async with self.open_shells() as shells:
             return await self._complete(shells, await run_together(*map(log_in, added)), asks=asks)
 
@@ -165,21 +165,38 @@ class Site:
         async with self.open_shells() as shells:
             await run_together(*map(read, hosts))
 
-    def _reserve_name(self, server: WrittenServer, role: str, names: Sequence[str]) -> Host:
-        """Add a host under the name that somebody has chosen for it: in the load balancer, for SSH, or in DNS."""
+    def _propose_name(self, server: WrittenServer, names: Sequence[str]) -> str:
+        """The name that somebody has chosen: in the load balancer, for SSH, or in DNS."""
         chosen = [server.name] if server.name != server.address else []
         resolved = [_shorten(name) for name in names if not is_ip(name) and not name.startswith("localhost")]
-        name = next(filter(NAME_PATTERN.fullmatch, (*chosen, *self.reader.list_aliases(names), *resolved)), names[0])
-        ips = frozenset(filter(is_ip, names))
-        name = server.name if self.keeps_names else self._choose_name(name, role)
-        host = Host(name=name, address=server.address, role=role, port=server.port, ips=ips)
-        self.hosts[host.name] = host
-        return host
+        return next(filter(NAME_PATTERN.fullmatch, (*chosen, *self.reader.list_aliases(names), *resolved)), names[0])
 
-    def _choose_name(self, name: str, role: str) -> str:
-        """Return an unused name for a node. A host with several roles has a node for each: `node1` and `node1-db`."""
-        taken = dict.fromkeys((*self.hosts, *(_get_host_part(host.destination) for host in self.hosts.values())), 1)
-        return make_unique_name(f"{name}-{SUFFIX_BY_ROLE[role]}" if name in taken else name, taken)
+    def _reserve_names(
+        self, servers: Sequence[WrittenServer], role: str, names_by_address: Mapping[str, Sequence[str]]
+    ) -> Iterator[Host]:
+        proposals = [self._propose_name(server, names_by_address[server.address]) for server in servers]
+        is_shared = self._shares_machines(proposals)
+        for server, proposal in zip(servers, proposals, strict=True):
+            name = server.name if self.keeps_names else self._choose_name(proposal, role, is_shared=is_shared)
+            ips = frozenset(filter(is_ip, names_by_address[server.address]))
+            self.hosts[name] = Host(name=name, address=server.address, role=role, port=server.port, ips=ips)
+            yield self.hosts[name]
+
+    def _shares_machines(self, names: Iterable[str]) -> bool:
+        """Whether one of the new hosts with these names has another role already."""
+        return not self._list_taken_names().keys().isdisjoint(names)
+
+    def _list_taken_names(self) -> dict[str, int]:
+        return dict.fromkeys((*self.hosts, *(_get_host_part(host.destination) for host in self.hosts.values())), 1)
+
+    def _choose_name(self, name: str, role: str, *, is_shared: bool = False) -> str:
+        """A host with several roles has a node for each, such as `node1` and `node1-db`.
+
+        In a tier that `is_shared` with another one, every node gets that suffix, so that all are named alike.
+        """
+        taken = self._list_taken_names()
+        needs_suffix = name in taken or (is_shared and not is_ip(name))
+        return make_unique_name(f"{name}-{SUFFIX_BY_ROLE[role]}" if needs_suffix else name, taken)
 
     async def _complete(self, shells: SshShells, hosts: Sequence[Host], *, asks: bool) -> list[Host]:
         """Ask for host keys and the sudo password, one after the other; then record the hosts."""
@@ -187,17 +204,32 @@ class Site:
         if self.passwords is not None:
             await unlock_sudo(shells, [host.destination for host in hosts if host.machine], self.passwords)
             hosts = await run_together(*(_add_rights(shells, host) for host in hosts))
-        return [self._record(host) for host in hosts]
+        unnamed = (host.machine for host in hosts if host.machine and _is_unnamed(host))
+        is_shared = self._shares_machines(_shorten(machine.hostname) for machine in unnamed)
+        return [self._record(host, is_shared=is_shared) for host in hosts]
 
-    def _record(self, host: Host) -> Host:
+    def _record(self, host: Host, *, is_shared: bool) -> Host:
         """Store a host, and return it. A node that has only an IP address gets the name of its machine."""
         self.hosts.pop(host.name, None)
         is_name_needed = self.keeps_names or _get_host_part(host.destination) == host.name != host.address
-        is_unnamed = is_ip(host.name.partition("-")[0]) or host.name.startswith("localhost")
-        if is_unnamed and not is_name_needed and host.machine and NAME_PATTERN.fullmatch(host.machine.hostname):
-            host = replace(host, name=self._choose_name(_shorten(host.machine.hostname), host.role))
+        if _is_unnamed(host) and not is_name_needed and host.machine and NAME_PATTERN.fullmatch(host.machine.hostname):
+            host = replace(
+                host, name=self._choose_name(_shorten(host.machine.hostname), host.role, is_shared=is_shared)
+            )
         self.hosts[host.name] = host
         return host
+
+
+def _is_unnamed(host: Host) -> bool:
+    return is_ip(host.name.partition("-")[0]) or host.name.startswith("localhost")
+
+
+def _list_own_names(host: Host, names: Sequence[str]) -> list[str]:
+    """The name under which a login is tried first: that of its node, or of its machine if DNS knows that."""
+    machine = host.name.removesuffix(f"-{SUFFIX_BY_ROLE[host.role]}")
+    if machine == host.name:
+        return [host.name]
+    return [machine if machine in map(_shorten, names) else host.name]
 
 
 async def _add_rights(shells: SshShells, host: Host) -> Host:

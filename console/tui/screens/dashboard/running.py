@@ -23,8 +23,9 @@ def _draw_current_run(feed: SnapshotFeed, driver: RunbookDriver | None, width: i
     """The runbook, and the changes of this console and of others."""
     lines = []
     if driver and driver.is_active:
-        stage = f": {driver.task.label}" if driver.task else ""
-        lines.append(draw_paragraph(Cell(" ► runbook  ", styles.CHANGING), f"{driver.title}{stage} (r)", width))
+        state = ", ".join(filter(None, (driver.position, driver.time_left)))
+        text = f"{state} (r). {driver.title}" if state else f"{driver.title} (r)"
+        lines.append(draw_paragraph(Cell(" ► runbook  ", styles.CHANGING), text, width))
     run = feed.current_run
     if run is not None and run.outcome is None and not run.is_in_background:
         lines += _draw_progress(feed, run, width)

@@ -24,26 +24,22 @@ from console.change.runbook.selectors import SELECTOR_BY_PARAMETER_TYPE
 from console.change.values.action import ParameterValue
 from console.presentation.change_marks import mark_targets
 from console.presentation.field_names import name_fields_in_stages
-from console.presentation.rows import Row, Section
-from console.presentation.runbooks import (
-    present_commands,
-    present_files,
-    present_hosts,
-    present_limits,
-    present_machines,
-)
+from console.presentation.lines import drop_blank_lines
+from console.presentation.rows import Section
+from console.presentation.runbooks import present_limits
+from console.presentation.short_dry_run import NodesByMachine, list_visited_machines, present_short_dry_run
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import CONFIRM_FIELD_NAME, Form, compose_field, draw_confirm_prompt
 from console.tui.screens.new_host import NewHostDialog
+from console.tui.screens.plan.text import draw_lines
 from console.tui.screens.runbooks.layout import RunbookLayout
 from console.tui.screens.runbooks.preview_text import (
     DryRunRefusal,
     describe_duration,
     draw_dry_run,
     draw_parameter_hint,
-    draw_summary,
 )
 from console.tui.screens.runbooks.stages import STOPPED_CELL, ActiveStage, list_dry_run_rows, list_progress_rows
 from console.tui.screens.title import compose_header
@@ -93,7 +89,7 @@ class RunbookPreviewScreen(Form[None]):
         self._has_proposed_values = resumed_run is not None
         self._errors: dict[str, str] = {}
         self._dry_stages: tuple[DryRunStage, ...] | None = None
-        self._machine_rows: list[Row] = []
+        self._machines: NodesByMachine = {}
         self._dry_run_error = ""
         self._estimate = ""
         """The duration, estimated from the journal."""
@@ -131,7 +127,8 @@ class RunbookPreviewScreen(Form[None]):
         self.query_one("#typed-name").display = False
         for parameter in self._runbook.table.parameters if self._resumed is None else ():
             self.query_one(f"#field-{parameter.name}").display = not self._is_option(parameter)
-        self.screen_layout_refresh_signal.subscribe(self, lambda _: self.query_one(KeyBar).redraw())
+        self.screen_layout_refresh_signal.subscribe(self, self._fit_page)
+        self._widen_page()
         self.action_reload()
         self._feed.change_signal.subscribe(self, lambda _: self._follow_cluster())
         self.set_interval(DRY_RUN_RETRY_INTERVAL_S, self._retry_dry_run)
@@ -163,9 +160,19 @@ class RunbookPreviewScreen(Form[None]):
 
     def action_toggle_details(self) -> None:
         self._shows_details = not self._shows_details
-        self._runbook_layout.widen_page(self._shows_details)
+        self._widen_page()
         self._page.scroll_home(animate=False)
         self._show()
+
+    def _widen_page(self) -> None:
+        """The page of a new patch lists its machines itself, and needs the room for their updates."""
+        is_new_patch = self._resumed is None and any(stage.installs_packages for stage in self._runbook.table.stages)
+        self._runbook_layout.widen_page(self._shows_details or is_new_patch)
+
+    def _fit_page(self, _: object) -> None:
+        if not self._shows_details:
+            redraw_text_blocks(self, "text")
+        self.query_one(KeyBar).redraw()
 
     def action_show_options(self) -> None:
         """Show the folded fields. They stay visible from now on: a value that is part of the run must not be hidden."""
@@ -257,7 +264,7 @@ class RunbookPreviewScreen(Form[None]):
         """Repeat the dry run on the current state of the cluster."""
         self._errors = self._find_errors()
         self._dry_stages = None
-        self._machine_rows = []
+        self._machines = {}
         self._dry_run_error = ""
         self.query_one(ConfirmInput).value = ""  # it confirmed the result of the previous dry run
         if not self._errors:
@@ -339,7 +346,7 @@ class RunbookPreviewScreen(Form[None]):
         try:
             stages = await session.read_and_dry_run(self._runbook, values, self._resumed)
             self._dry_stages = name_fields_in_stages(stages, values.keys())
-            self._machine_rows = [] if self._resumed else present_machines(self._runbook, values, session.snapshot)
+            self._machines = {} if self._resumed else list_visited_machines(self._runbook, values, session.snapshot)
         except RunbookError as error:
             self._dry_run_error = str(error)
         ignore_keys_typed_ahead(self)
@@ -408,27 +415,37 @@ class RunbookPreviewScreen(Form[None]):
 
     def _draw_page(self, full_width: int) -> list[Content]:
         width = full_width - 1  # text next to the frame is hard to read
-        stages = None if self.dry_run_pending else self._dry_stages or ()
         if self._shows_details:
-            dry_run = (
-                []
-                if self._is_rollback
-                else draw_dry_run(self._runbook.choose_stage_kinds(self._values), self._values, stages, width)
-            )
-            command = shell.draw_wrapped_command(self.clipboard_text, width)
-            return [*dry_run, draw_heading("EQUIVALENT COMMAND", width), command]
-        lines = draw_summary(self._runbook, "" if self._resumed else self._estimate, stages, width)
-        limits = [row._replace(value=f"· {row.value}") for row in present_limits(self._runbook)]
-        sections = (
-            Section("Files", present_files(stages or ())),
-            Section("Updates", present_hosts(stages or ())),
-            Section("Commands", present_commands(stages or ())),
-            Section("Machines, in this order", self._machine_rows),
-            Section("When to use it", limits),
+            return self._draw_details(width)
+        purpose = draw_paragraph(" ", self._runbook.table.purpose, width)
+        if self._errors:
+            return [purpose, Content(""), *self._draw_limits(width)]
+        if self.dry_run_pending:
+            return [purpose, Content(""), draw_paragraph(" ", "dry run in progress…", width, styles.CHANGING)]
+        lines = present_short_dry_run(
+            self._runbook,
+            self._dry_stages or (),
+            self._machines,
+            width - 1,
+            duration="" if self._resumed else self._estimate,
+            needs_name=self._needs_name,
         )
-        for section in sections:
-            lines += [Content(""), *draw_sections([section], width)] if section.rows else []
-        return lines
+        return draw_lines(drop_blank_lines(lines, self._page.size.height), " ")
+
+    def _draw_details(self, width: int) -> list[Content]:
+        stages = None if self.dry_run_pending else self._dry_stages or ()
+        runbook = self._runbook.choose_stage_kinds(self._values)
+        dry_run = [] if self._is_rollback else draw_dry_run(runbook, self._values, stages, width)
+        return [
+            *dry_run,
+            *self._draw_limits(width),
+            draw_heading("EQUIVALENT COMMAND", width),
+            shell.draw_wrapped_command(self.clipboard_text, width),
+        ]
+
+    def _draw_limits(self, width: int) -> list[Content]:
+        limits = [row._replace(value=f"· {row.value}") for row in present_limits(self._runbook)]
+        return draw_sections([Section("When to use it", limits)], width) if limits else []
 
     def _draw_status(self, width: int) -> list[Content]:
         if problem := self._refusal or self._dry_run_error:

@@ -8,41 +8,19 @@ from console.base.values.immutable import Immutable
 from console.change.journal import JournalError
 from console.change.journal.stage_numbers import describe_stage_key, format_stage_number
 from console.change.runbook import Runbook
-from console.change.runbook.dry_run import DryRunStage, combine_impacts, count_elections
+from console.change.runbook.dry_run import DryRunStage, combine_impacts
 from console.change.runbook.estimate import estimate_duration, read_earlier_runs
 from console.change.runbook.parameters import ParameterTable
 from console.change.values.action import ParameterValue
 from console.presentation.impact import present_impact_table
-from console.presentation.rows import make_labelled_rows
-from console.presentation.runbooks import (
-    group_dry_run_results,
-    list_dry_run_warnings,
-    present_stages,
-    present_worst_moment,
-)
+from console.presentation.runbooks import group_dry_run_results, present_stages
 from console.session import Session
 from console.tui.screens.plan.text import draw_lines
 from console.tui.widgets import styles
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import Cell, draw_heading, draw_line, draw_note, draw_paragraph, draw_warning
-from console.tui.widgets.symbols import format_status
 
 MAX_LISTED_CHANGES = 4
-
-
-def draw_summary(runbook: Runbook, duration: str, stages: Sequence[DryRunStage] | None, width: int) -> list[Content]:
-    """The purpose, the worst moment of the run, and the warnings; `stages` is None while the dry run is in progress."""
-    lines = [draw_paragraph(" ", runbook.table.purpose, width)]
-    if stages is None:
-        return [*lines, Content(""), draw_line(Cell(" dry run in progress…", styles.CHANGING))]
-    if worst := present_worst_moment(stages):
-        status = format_status(worst.status)
-        label = Cell(f" {status.text.upper()}  ", status.style)
-        lines += [Content(""), draw_paragraph(label, worst.value, width, styles.BOLD, indent=3)]
-    elections = count_elections(stages)
-    facts = {"elections": f"{elections} expected" if elections else "", "duration": duration}
-    lines += draw_rows(make_labelled_rows(facts), width, indent=3)
-    return [*lines, *(draw_warning(text, width) for text in list_dry_run_warnings(stages))]
 
 
 def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, ParameterValue]) -> str:

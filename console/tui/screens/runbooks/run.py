@@ -14,11 +14,10 @@ from console.base.values.text import clean
 from console.change.actions.nodes import run_command
 from console.change.engine.run import Confirmation
 from console.change.review.shown_plan import ShownPlan
-from console.change.runbook.dry_run import predict_targets
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, OperatorChoice, StageQuestion
 from console.presentation.card import present_card
 from console.presentation.change_marks import ANY_TIER, ChangeMarks, MarkedRow, mark_targets
-from console.presentation.lines import drop_blank_lines
+from console.presentation.lines import capitalize, drop_blank_lines
 from console.tui.commands import COMMANDS_BY_ID, make_bindings, make_finder_bindings
 from console.tui.feed import SnapshotFeed
 from console.tui.form import compose_field, draw_confirm_prompt
@@ -28,7 +27,7 @@ from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard.card import draw_card
 from console.tui.screens.dashboard.text import draw_events_panel
 from console.tui.screens.runbooks.layout import RunbookLayout
-from console.tui.screens.runbooks.stages import find_next_stage, list_progress_rows
+from console.tui.screens.runbooks.stages import list_progress_rows
 from console.tui.screens.runbooks.status import draw_run_keys, draw_status
 from console.tui.screens.runbooks.text import (
     BLANK_LINE,
@@ -97,14 +96,6 @@ class RunbookRunScreen(Screen[None]):
         self._stale_reason = ""
         """Why the plan to confirm must be made again; empty when it is current."""
         self._shows_details = False
-        self._expected_targets: dict[str, tuple[str, ...]] = {}
-        """The targets of each stage.
-
-        They are predicted once: the rows must not follow the states through which the run takes the nodes.
-        """
-        if driver.run is not None:
-            progress = driver.run.progress
-            self._expected_targets = predict_targets(progress.runbook, progress.parameter_values, feed.session.snapshot)
         self._page = VerticalScroll(TextBlock(self._draw_page, id="text"), id="page", can_focus=True)
         self._runbook_layout = RunbookLayout(feed, self._page, self._make_form())
 
@@ -285,14 +276,14 @@ class RunbookRunScreen(Screen[None]):
 
     def _show_stages(self) -> None:
         driver = self._driver
-        if driver.run is None:
+        if driver.run is None or driver.outlook is None:
             return
-        progress = driver.run.progress
         active = get_active_stage(driver)
-        title = f"STAGES  {format_duration(driver.elapsed_s)} so far" if driver.is_active else "STAGES"
-        self._runbook_layout.stages.show_rows(list_progress_rows(progress, self._expected_targets, active), title)
-        next_stage = find_next_stage(progress, self._expected_targets, active.key) if driver.is_active else ""
-        self._runbook_layout.show_titles(describe_page(driver), f"next: {next_stage}" if next_stage else "")
+        title = capitalize(driver.time_left or f"STAGES  {format_duration(driver.elapsed_s)} so far")
+        rows = list_progress_rows(driver.run.progress, driver.outlook.expected_targets, active)
+        self._runbook_layout.stages.show_rows(rows, title if driver.is_active else "STAGES")
+        following = driver.outlook.find_next_task(active.key, self._feed.session.snapshot) if driver.is_active else None
+        self._runbook_layout.show_titles(describe_page(driver), f"next: {following.label}" if following else "")
 
     def _show_keys(self) -> None:
         self._runbook_layout.stages.border_subtitle = draw_run_keys(self) or None

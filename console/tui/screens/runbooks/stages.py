@@ -7,7 +7,7 @@ from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.rollback import describe_rollback_key
-from console.change.runbook.stage_keys import get_stage_title, list_stages
+from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.tables import StageTable
 from console.change.values.action import ParameterValue
 from console.presentation.plans import present_verdict
@@ -54,17 +54,6 @@ def list_progress_rows(progress: RunbookProgress, expected: TargetsByStage, acti
         key for key in {**progress.stage_outcomes, active.key: ""} if key.startswith(ROLLBACK_STAGE_KEY_PREFIX)
     )
     return [*rows, *(_make_row("◄", describe_rollback_key(key), [key], progress, active) for key in rollbacks)]
-
-
-def find_next_stage(progress: RunbookProgress, expected: TargetsByStage, current_key: str) -> str:
-    """The title of the stage after the current one; empty after the last one, and in a rollback."""
-    keys = []
-    for key, stage, targets in _list_stages(
-        progress.runbook, progress.parameter_values, {**expected, **progress.targets}
-    ):
-        keys += [own for target in targets for own in _list_keys(key, stage, target)] if stage.each else [key]
-    later = keys[keys.index(current_key) + 1 :] if current_key in keys else []
-    return next((get_stage_title(progress.runbook, key) for key in later if not progress.is_stage_completed(key)), "")
 
 
 def list_dry_run_rows(

@@ -24,7 +24,7 @@ from console.presentation.progress import present_steps
 from console.presentation.rows import Section
 from console.presentation.runbooks import (
     describe_event,
-    describe_position,
+    describe_patch_result,
     describe_stage,
     present_machine_results,
     present_package_changes,
@@ -73,7 +73,7 @@ def describe_page(driver: RunbookDriver) -> str:
     """The title of the page: `Stage 4 of 6: stop app2`."""
     if driver.run is None or not driver.is_active:
         return "RESULT"
-    return describe_position(driver.run.progress, driver.task) if driver.task else "Reading the cluster"
+    return driver.position or "Reading the cluster"
 
 
 def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
@@ -166,7 +166,11 @@ def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int)
     task = driver.task
     if driver.run is None or task is None:
         return []
-    lines = [BLANK_LINE, draw_paragraph(" ", capitalize(task.fill_placeholders(describe_stage(task.stage))), width)]
+    is_completed = driver.run.progress.is_stage_completed(task.key)
+    if is_completed or task.stage.kind in ("question", "manual"):  # its text is shown only while it is asked
+        return [BLANK_LINE, draw_paragraph(" ", "Reading the cluster…", width, styles.MUTED)]
+    description = task.fill_placeholders(describe_stage(task.stage, task.values))
+    lines = [BLANK_LINE, draw_paragraph(" ", capitalize(description), width)]
     if snapshot is None or not (condition := task.stage.check or task.stage.wait):
         return [*lines, *_draw_output(driver, width, MAX_RUNNING_LINES)]
     check = check_condition(condition, snapshot, task, driver.run.progress)
@@ -218,6 +222,7 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
         notes = [capitalize(driver.events[0][1].message)] if driver.events else []
         hint = "Changes of earlier stages remain until they are rolled back. To resume or roll back: Esc, then u."
     machines = progress.machines.list_rows()
+    results = filter(None, (describe_patch_result(machines), f"{capitalize(clients)}."))
     sections = (
         Section("Machines", present_machine_results(machines)),
         Section("Packages", present_package_changes(machines)),
@@ -226,7 +231,7 @@ def _draw_result(driver: RunbookDriver, progress: RunbookProgress, width: int) -
         draw_paragraph(
             status, f"{'in' if progress.is_finished else 'after'} {duration}.", width, styles.BOLD, indent=3
         ),
-        draw_paragraph("   ", f"{capitalize(clients)}.", width, styles.BOLD),
+        *(draw_paragraph("   ", result, width, styles.BOLD) for result in results),
         *(draw_paragraph("   ", note, width) for note in notes),
         *(draw_warning(warning, width) for warning in warnings),
         BLANK_LINE,

@@ -26,9 +26,9 @@ def split(world: World) -> None:
     ("fault", "expected"),
     [
         (configure("lb2", can_become_master=False), "on lb2: fault"),
-        (configure("lb2", drops_packets=True), "lb2 can serve the clients: no, it drops packets"),
+        (configure("lb2", drops_packets=True), "lb2 cannot serve the clients: it drops packets"),
         (lambda world: world.vrrp_election.stopped_hosts.add("lb2"), "run `start lb2` first"),
-        (lambda world: world.kill("lb2"), "lb2 can serve the clients: no, down"),
+        (lambda world: world.kill("lb2"), "lb2 cannot serve the clients: down"),
         (lambda world: world.balancers["lb1"].admin_states.update({("web", "app2"): Admin.MAINT}), "`maint app2`"),
         (lambda world: (lb := world.balancers["lb2"]).weights.update(dict.fromkeys(lb.weights, 0)), "no server of app"),
         (split, "lb1 and lb2 (expected: exactly one; repair the network"),

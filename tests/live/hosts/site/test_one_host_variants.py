@@ -167,7 +167,7 @@ async def test_another_application_on_the_hosts_of_the_members(site: Site) -> No
     finally:
         for name in ("db1", "db2"):
             site.lab.run(name, "systemctl", "stop", "shop")
-    assert list(table["nodes"]) == ["lb1", "db1", "db2", "db1-db", "db2-db", "db3"]
+    assert list(table["nodes"]) == ["lb1", "db1", "db2", "db1-db", "db2-db", "db3-db"]
     assert (table["roles"]["app"]["service"]["unit"], table["nodes"]["db2-db"]["ssh"]) == ("shop.service", "db2")
     assert "the environment of python3 on db1" in text
     assert "which is no host name" in text

@@ -36,24 +36,24 @@ def remove_typo(site: SmallSite, path: str) -> None:
 
 def test_a_server_is_stopped_started_and_restarted_without_a_failed_request(site: SmallSite) -> None:
     with site.make_clients() as clients:
-        assert "not checked" not in site.run_action("stop pw3")
+        assert "not checked" not in site.run_action("stop pw3-app")
         assert inspect(site, ".State.Status") == {"exited"}
-        assert "not checked" not in site.run_action("start pw3")
+        assert "not checked" not in site.run_action("start pw3-app")
         start_times = inspect(site, ".State.StartedAt")
-        site.run_action("restart pw3")
+        site.run_action("restart pw3-app")
     assert inspect(site, ".State.StartedAt").isdisjoint(start_times)
     assert site.read_server_states("pw1")["pw3"] == "UP"
     assert clients.acknowledged_writes
     assert (clients.failures, clients.count_lost_writes()) == ([], 0)
-    assert "ready to handle connections" in site.type_line("watchkeeper logs pw3")
+    assert "ready to handle connections" in site.type_line("watchkeeper logs pw3-app")
     assert "Connection" in site.type_line("watchkeeper logs pw3-db")
 
 
 def test_a_broken_file_refuses_a_restart_and_a_restart_loop_can_be_repaired(site: SmallSite) -> None:
     start_times = inspect(site, ".State.StartedAt", "$(docker ps --quiet)")
     for node, path, line, error in (
-        ("pw3", "nginx/default", "typo on;", 'unknown directive "typo"'),
-        ("pw3", "php/fpm.conf", "typo = 1", "unknown entry 'typo'"),
+        ("pw3-app", "nginx/default", "typo on;", 'unknown directive "typo"'),
+        ("pw3-app", "php/fpm.conf", "typo = 1", "unknown entry 'typo'"),
         ("pw3-db", "mongo/mongod.conf", "typo: 1", "Unrecognized option: typo"),
     ):
         add_typo(site, path, line)
@@ -65,14 +65,14 @@ def test_a_broken_file_refuses_a_restart_and_a_restart_loop_can_be_repaired(site
     site.run("pw3", "docker restart passwork_nginx")
     wait_until("HAProxy has noticed", lambda: site.read_server_states("pw1")["pw3"] == "DOWN")
     wait_until("nginx is in a restart loop", lambda: "restarting" in inspect(site, ".State.Status"))
-    assert "unknown directive" in site.type_line("watchkeeper logs pw3")
-    site.run_action("stop pw3")
+    assert "unknown directive" in site.type_line("watchkeeper logs pw3-app")
+    site.run_action("stop pw3-app")
     assert inspect(site, ".State.Status") == {"exited"}
     remove_typo(site, "nginx/default")
-    site.run_action("start pw3")
+    site.run_action("start pw3-app")
 
     site.run("pw3", "docker stop passwork_php")  # nginx rejects its own file now, because the name php is gone
-    site.run_action("start pw3")
+    site.run_action("start pw3-app")
     site.wait_until_healthy()
 
 
@@ -108,7 +108,7 @@ def test_a_resize_is_rolled_back_exactly(site: SmallSite) -> None:
 
     with site.make_clients() as clients:
         assert "only the syntax of its file can be tested" in site.run_action(resize)
-        site.run_action("resize pw3 --memory 1GiB --cpus 0.5")
+        site.run_action("resize pw3-app --memory 1GiB --cpus 0.5")
     assert read_member()[:2] == ([str(2 * GIB), "100000"], 512 * MIB)
     assert read_kernel_limits(site, "passwork_php") == [str(GIB), "50000"]
     assert (clients.failures, clients.count_lost_writes()) == ([], 0)

@@ -52,7 +52,9 @@ def follow_runbook(site: SmallSite, name: str, work: Mapping[str, Callable[[str]
                     continue
                 answer = SUDO_PASSWORD if prompt["sudo"] else prompt["name"] or "y"
                 if not (prompt["sudo"] or prompt["name"]):
-                    stage, machine = re.findall(r"(?m)^Stage \d+ of \d+: (.+?)(?: \(?(pw\d).*)?$", output)[-1]
+                    stage, machine = re.findall(
+                        r"(?m)^(?:Stage|Machine|Node) \d+ of \d+: (.+?)(?: \(?(pw\d).*)?$", output
+                    )[-1]
                     assert stage in work or not prompt["problem"], "an unplanned problem"
                     terminal.read_during(work.get(stage, str), machine)
                 terminal.type("retry\n" if prompt["problem"] else f"{answer}\n")

@@ -162,7 +162,7 @@ def test_the_last_machine_recovers_the_majority(site: SmallSite) -> None:
         print(console.screen)
     line = "watchkeeper runbook run recover-majority --param survivor=pw2 --reason lost --confirm passwork"
     site.type_line(f"{line} --dry-run")
-    assert "lost: pw1-app, pw3" in site.type_line(line, {"Have you checked": "y"})
+    assert "lost: pw1-app, pw3-app" in site.type_line(line, {"Have you checked": "y"})
     assert can_write(site)
 
 

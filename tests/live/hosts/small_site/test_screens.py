@@ -38,11 +38,11 @@ def test_the_screens_during_the_maintenance_of_a_server(site: SmallSite) -> None
         assert "GiB" in form
         assert not re.search(r"\d{9}", form)
 
-        console.read_during(site.run_action, "stop pw3")
-        console.wait_for("nothing, until the work on pw3 is done")
+        console.read_during(site.run_action, "stop pw3-app")
+        console.wait_for("nothing, until the work on pw3-app is done")
         console.read_during(site.run, "pw1", "systemctl reload haproxy")
         expect_finding(console, r"state\s+file\s+has\s+kept", search="reloaded")
-        console.run_action("start pw3")
+        console.run_action("start pw3-app")
         console.wait_until_healthy("pw1-db")
     assert not re.search(r"maint \?|until alice@", console.output)
 

@@ -26,10 +26,10 @@ def test_a_change_and_its_lease_continue_while_the_node_of_the_shell_reboots(sit
     site.alice.write(FOUND_FILE, site.alice.read(FOUND_FILE).replace("[shell]\n", "[shell]\ninteractive = true\n"))
     with site.open_console() as console:
         console.type(DOWN + DOWN)
-        console.wait_for("▌pw3 ")
+        console.wait_for("▌pw3-app ")
         console.read_during(site.run, "pw2", SLOW_UPLOADS_SCRIPT)
-        console.start_action("drain pw3 --deadline 10m")
-        console.wait_for("● +1 +Drain pw3")
+        console.start_action("drain pw3-app --deadline 10m")
+        console.wait_for("● +1 +Drain pw3-app")
         console.type(ESCAPE)
         console.wait_for(DASHBOARD)
         console.type("S")
@@ -46,7 +46,7 @@ def test_a_change_and_its_lease_continue_while_the_node_of_the_shell_reboots(sit
             console.wait_for("Press Enter to return")
             site.run("pw2", "systemctl stop 'upload*'")  # the shutdown of Apache would wait for them
         console.type(ENTER)
-        console.wait_for(rf"(?s){DASHBOARD}.*▌pw3 ")
+        console.wait_for(rf"(?s){DASHBOARD}.*▌pw3-app ")
         print(console.screen)  # noqa: T201
         console.wait_for("3 of 3 votes")
 
