@@ -184,7 +184,7 @@ class StageRunner:
     async def _add_target_facts(
         self, reached: events.StageReached, task: StageTask, snapshot: Snapshot
     ) -> events.StageReached:
-        """The record of a target's first stage gets what later stages compare: its boot, versions and failing tests."""
+        """Return the record. In a target's first stage it gets the boot, versions and failing tests, to compare."""
         if not task.is_first_for_target:
             return reached
         node = find_host(snapshot, task.target)
@@ -242,7 +242,7 @@ class StageRunner:
         yield RunbookEvent(kind="left out", task=task, message=reason)
 
     async def _list_failing_tests(self, task: StageTask) -> tuple[str, ...]:
-        """Before a target gets files: the keys of its URL tests that fail now, as one for the new version does."""
+        """Return the keys of the URL tests that fail before a target gets files, as one for the new version does."""
         tasks = list_target_tasks(self._progress.runbook, task)
         if task.key in self._progress.reached_stages or not any(each.stage.copy for each in tasks):
             return ()
