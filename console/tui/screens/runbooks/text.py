@@ -52,7 +52,7 @@ KINDS_SHOWN_ELSEWHERE = ("stage", "plan", "output", "done", "finished", "stopped
 MAX_EVENTS = 60
 MAX_PROBLEM_LINES = 5
 MAX_RUNNING_LINES = 6
-"""Of the output of a command, so that its newest line is visible on a small screen. The details have more."""
+"""The lines shown of a command's output, so that its newest is visible on a small screen. The details have more."""
 BLANK_LINE = Content("")
 
 
