@@ -145,7 +145,7 @@ class ServiceGuard:
         return can_have_caused_failure(self._run.plan, self._before, self._poller.observe())
 
     def tolerate_announced_outage(self, op: Operation) -> None:
-        """Apply rule 3 to an election, a moved address, any step of a member, and a stop without a drain."""
+        """Tolerate a brief outage for an election, a moved address, a member's step or an undrained stop (rule 3)."""
         snapshot = self._poller.observe()
         member = snapshot.find_member_of_service(self._run.plan.target)  # its steps can cause an election
         server = snapshot.find_server_of_service(op.stopped_service) if op.stopped_service else None
