@@ -9,6 +9,7 @@ from pathlib import Path
 import pyte
 import pytest
 
+from console.base.values.outcome import Outcome
 from console.tui.terminal.glyphs import ASCII_CHARSET, ASCII_FALLBACKS, LINUX_CONSOLE_GLYPHS, CharacterSet
 from console.tui.widgets.symbols import (
     CELL_BY_EVENT_KIND,
@@ -150,6 +151,10 @@ def test_the_symbols_of_states_also_differ_in_ascii() -> None:
     ]
     signs = {cell.text[0] for cell in cells}
     assert len({ASCII_CHARSET.replace_unsupported(sign) for sign in signs}) == len(signs)
+
+
+def test_every_outcome_has_a_symbol() -> None:
+    assert set(CELL_BY_JOURNAL_OUTCOME) == set(Outcome)
 
 
 def test_every_symbol_of_the_screens_has_an_ascii_replacement() -> None:

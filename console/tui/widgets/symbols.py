@@ -67,6 +67,7 @@ CELL_BY_JOURNAL_OUTCOME = {
     "done": Cell("● done", styles.UP),
     "failed": Cell("○ failed, rolled back", styles.WARNING),
     "partial": Cell("▲ stopped", styles.WARNING),
+    "incomplete": Cell("▲ incomplete", styles.WARNING),
     "unknown": Cell("? unknown", styles.UNKNOWN),
     "refused": Cell("■ REFUSED", styles.DOWN),
     "taken over": Cell("· taken over", styles.INACTIVE),
