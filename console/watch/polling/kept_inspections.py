@@ -45,8 +45,8 @@ async def read_question_stamps(plugins: PluginInstances, snapshot: Snapshot, que
 
 def _has_passed(inspection: Inspection) -> bool:
     results = [inspection.verification, inspection.site_certificate]
-    if inspection.stop:
-        results += [inspection.stop.process, inspection.stop.configuration, inspection.stop.application]
+    if stop := inspection.stop:
+        results += [stop.process, stop.configuration, stop.application, stop.sized_application]
     has_access_problem = any(
         access.paths_problem or access.strings_problem or any(path.is_broken for path in access.paths)
         for access in inspection.database_access
