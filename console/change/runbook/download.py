@@ -143,7 +143,8 @@ class Download:
             if endings:
                 yield self._make_event(output="\n".join(endings))
             problems = "; ".join(result.message for result in failed.values())
-            raise StageError(f"{problems}. Nothing was installed. Repair the repositories or the disk there, and retry")
+            fix = "Check the repositories, the disk and the package lock there, and retry"
+            raise StageError(f"{problems}. Nothing was installed. {fix}")
 
     async def _read_updates(self, machine: str) -> tuple[PendingUpdate, ...]:
         try:
