@@ -5,9 +5,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from pymongo import ReadPreference
 from pymongo.errors import NotPrimaryError, PyMongoError
 
 from console.cluster.snapshot.member_clients import MIN_LONG_READ_S
+from console.ports.protocols import Refused
+from console.session import Session
 from tests.live.mongod import wait_for_mongodb
 from tests.plugins.mongodb.test_running_live import SECRET, SLOW_FILTER, open_database
 from tests.plugins.support.mongod_set import HOST, KEY, Client
@@ -64,3 +67,20 @@ def test_plans_name_the_clients_that_fail_and_no_others(tmp_path: Path) -> None:
         stored = b"".join(path.read_bytes() for path in database.state_dir.rglob("*") if path.is_file())
         assert b"vault.items" in stored
         assert SECRET.encode() not in stored
+
+
+async def test_the_wait_at_shutdown_is_set_and_reads_from_secondaries_are_counted(tmp_path: Path) -> None:
+    with open_database(tmp_path) as database:
+        async with Session.open(database.file, database.state_dir) as session:
+            process_id = (await session.refresh()).find_member("db1").process_id
+            plugin = session.plugins.replica_set
+            await plugin.require_shutdown_wait_permission("db1")
+            await plugin.set_shutdown_wait("db1", process_id, 0.25)
+            with pytest.raises(Refused, match="restarted"):
+                await plugin.set_shutdown_wait("db1", "another process", 9.0)
+            assert await plugin.read_shutdown_wait_s("db1") == 0.25
+
+            database.items.find_one()
+            assert await plugin.count_secondary_reads("db1") == 0
+            database.items.with_options(read_preference=ReadPreference.SECONDARY_PREFERRED).find_one()
+            assert await plugin.count_secondary_reads("db1") == 1
