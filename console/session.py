@@ -322,7 +322,9 @@ class Session(Monitor):
         own = declared.list_questions(target, parameters)
         poller = self.poller
         poller.forget_kept_answers()
-        await run_together(poller.inspect(*own), poller.refresh(nodes=(target,), extras=extras), self.team.refresh())
+        await run_together(
+            poller.inspect(*own), poller.read_sources(nodes=(target,), extras=extras), self.team.refresh()
+        )
         try:
             questions = list_questions(declared.make_plan(self.snapshot, target, parameters or {}))
         except PlanError:  # reported when the plan is made

@@ -85,10 +85,10 @@ def test_a_drain_imports_neither_other_actions_nor_runbooks(tmp_path: Path, clus
     assert not imports & {"console.change.runbook", *(f"console.change.actions.{name}" for name in others)}
 
 
-def test_the_counters_can_be_read_before_the_engine_is_imported(tmp_path: Path) -> None:
+def test_the_counters_can_be_read_before_the_engine_and_the_findings_are_imported(tmp_path: Path) -> None:
     imports = list_imports(tmp_path, MAKE_DRAIN_COMMAND)
     assert "console.watch.head_start" in imports
-    assert not imports & {"console.change.engine", "console.watch.monitor", "rich"}
+    assert not imports & {"console.change.engine", "console.cluster.findings", "console.watch.monitor", "rich"}
 
 
 def test_no_command_imports_textual_or_a_vendor_library_before_it_runs(tmp_path: Path) -> None:

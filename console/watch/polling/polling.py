@@ -392,7 +392,7 @@ class Poller:
         With `is_refreshed`, the states have just been read, and only the further readings for rates may be missing.
         """
         assumed = _summarize_states(self.observe()) if any(questions) else None
-        read_again = partial(self.refresh, background=False, nodes=nodes, extras=extras)
+        read_again = partial(self.read_sources, background=False, nodes=nodes, extras=extras)
 
         async def read_states() -> float:
             await (self.read_rates() if is_refreshed else read_again())

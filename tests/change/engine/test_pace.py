@@ -46,7 +46,7 @@ def delay_calls(owner: object, method: str, delay_s: float) -> list[float]:
 
 async def test_a_quick_inspection_adds_no_read_and_no_time(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        reads = delay_calls(session.poller, "refresh", 0.5)
+        reads = delay_calls(session.poller, "read_sources", 0.5)
         inspections = delay_calls(session.poller.inspector, "read", 0.3)
         snapshot = await session.poller.inspect_and_refresh(STOP_TEST, STOP_TEST, None)
         assert (len(reads), len(inspections)) == (1, 1)
@@ -56,7 +56,7 @@ async def test_a_quick_inspection_adds_no_read_and_no_time(tmp_path: Path) -> No
 
 async def test_the_states_are_read_again_after_a_slow_inspection(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        reads = delay_calls(session.poller, "refresh", 0.1)
+        reads = delay_calls(session.poller, "read_sources", 0.1)
         inspections = delay_calls(session.poller.inspector, "read", 3.0)
         await session.poller.inspect_and_refresh(STOP_TEST)
         assert reads[-1] >= inspections[-1] + 3.0
@@ -64,7 +64,7 @@ async def test_the_states_are_read_again_after_a_slow_inspection(tmp_path: Path)
 
 async def test_an_inspection_that_began_with_outdated_states_is_repeated(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        reads = delay_calls(session.poller, "refresh", 0.5)
+        reads = delay_calls(session.poller, "read_sources", 0.5)
         inspections = delay_calls(session.poller.inspector, "read", 0.1)
         await session.plugins.services["app2"].turn("stop")
         await session.poller.inspect_and_refresh(STOP_TEST)
@@ -82,7 +82,7 @@ async def test_a_plan_does_not_wait_for_the_search_for_old_data(tmp_path: Path) 
 
 async def test_a_plan_reads_the_states_once_and_then_asks_the_hosts(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        reads = delay_calls(session.poller, "refresh", 0.1)
+        reads = delay_calls(session.poller, "read_sources", 0.1)
         snapshot = await session.refresh_for_plan("stop", "app2")
         assert len(reads) == 1
         assert snapshot.get_inspection(STOP_TEST).stop

@@ -147,9 +147,8 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
     impaired = {key: [(s, p) for s, p in pool if p.serving and is_faulty_or_full(s, p)] for key, pool in pools.items()}
     impaired_others = [(s, p) for pool in impaired.values() for s, p in pool if s is not server]
     ignored |= {f"{s.name} {IMPAIRMENT_WORDS[find_fault(s, p)]}" for s, p in impaired_others}
-    ignored |= {
-        f"{s.name} gets no clients" for pool in pools.values() for s, _ in pool if s is not server and s.has_no_clients
-    }
+    peers = {s.name: s for pool in pools.values() for s, _ in pool if s is not server}
+    ignored |= {f"{name} gets no clients" for name, peer in peers.items() if peer.has_no_clients}
     # If all servers fail or are saturated, one must be the first to be repaired; the plan is then unsafe.
     sides = _list_side_backends(server, pools)
     is_possible = all(

@@ -21,9 +21,9 @@ from console.change.operations.pools.session_wait import END_SESSIONS, make_sess
 from console.change.operations.pools.traffic_notes import list_drain_notes
 from console.change.values.plan import Step
 from console.change.values.pool_change import PoolChange, join_changes
-from console.cluster.findings.pools import join_backend_names
 from console.cluster.remaining_traffic import may_have_sessions
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
+lazy from console.cluster.findings.pools import join_backend_names
 
 MIN_STABLE_TIME_S = 1.0
 

@@ -15,8 +15,8 @@ from console.change.operations.pools.proofs import HasWeight
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Step
 from console.change.values.pool_change import PoolChange, join_changes
-from console.cluster.findings.pools import join_backend_names
 from console.cluster.snapshot import AppServer, Backend, Snapshot, WrittenLine
+lazy from console.cluster.findings.pools import join_backend_names
 
 AUTO_WEIGHT = -1
 

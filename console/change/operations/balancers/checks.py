@@ -19,7 +19,6 @@ from console.change.operations.pools.fixes import (
     suggest_repair,
 )
 from console.change.values.plan import Check, PlanError
-from console.cluster.findings.unrepaired_balancers import find_unrepaired_fault
 from console.cluster.remaining_traffic import STATE_LABELS
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.virtual_addresses import (
@@ -31,6 +30,7 @@ from console.cluster.routing.virtual_addresses import (
 )
 from console.cluster.snapshot import Balancer, Health, Snapshot, SuccessState
 from console.cluster.snapshot.failover import FailoverStatus
+lazy from console.cluster.findings.unrepaired_balancers import find_unrepaired_fault
 
 MAX_FAILOVER_STATE_AGE_S = 15.0
 """The age up to which a failover state counts. It is long, because one read is several commands on the host."""

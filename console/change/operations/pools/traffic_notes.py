@@ -8,11 +8,11 @@ from console.base.values.duration import format_duration
 from console.base.values.text import join_names, pluralize
 from console.change.operations.pools.session_wait import GRACE_PERIOD_S
 from console.change.values.plan import Plan
-from console.cluster.findings.pools import join_backend_names
 from console.cluster.remaining_traffic import describe_fixes, join_routes
 from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum_sessions
 from console.cluster.snapshot.activity import Effect
+lazy from console.cluster.findings.pools import join_backend_names
 
 MIN_SESSION_SHARE = 0.5
 """The part of its peers' mean sessions from which a returned server counts as having its share."""
