@@ -14,8 +14,8 @@ from console.cluster.fault_tolerance.harm import describe_harm
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.site_model.site import Site
-from console.cluster.snapshot import AppServer, Snapshot
-from tests.cluster.pictures import calm, large
+from console.cluster.snapshot import AppServer, Health, Snapshot
+from tests.cluster.pictures import calm, large, with_pools, with_server
 
 MAX_GROWTH = 11
 """For ten times the input."""
@@ -88,3 +88,13 @@ def test_the_search_for_harm_computes_only_the_pools_that_a_change_affects() -> 
         return count_calls(lambda: describe_harm(Site(snapshot), after, set()), "_compute_pool")
 
     assert 0 < count_pools(add_backends(100)) == count_pools(add_backends(0))
+
+
+@pytest.mark.parametrize("count", [0, 100])
+def test_doubts_about_other_backends_hide_no_harm(count: int) -> None:
+    """All servers of `app` are down, and app2 may be the first that recovers."""
+    snapshot = add_backends(count)
+    for name in ("app1", "app2", "app3"):
+        snapshot = with_pools(with_server(snapshot, name, health=Health.DOWN), name, check=Health.DOWN)
+    snapshot = replace(snapshot, app_servers=snapshot.app_servers[::-1])
+    assert "app2" in describe_harm(Site(snapshot), Site(simulate_server_in_maint(snapshot, "app2")), set())

@@ -75,8 +75,11 @@ def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -
         _list_request_doubts(before, comparison.changed | restarted, is_lasting=not restarted)
     )
     affected = _find_affected_backends(before, after, comparison.changed)
-    for surprises in list_surprises(doubts):
-        if not (backends := _select_concerned_backends(affected, surprises, (before, after))):
+    sites = (before, after)
+    # The number of worlds is limited, so doubts about other backends must not use it up.
+    relevant_doubts = [doubt for doubt in doubts if _select_concerned_backends(affected, [doubt], sites)]
+    for surprises in list_surprises(relevant_doubts):
+        if not (backends := _select_concerned_backends(affected, [doubt for doubt, _ in surprises], sites)):
             continue
         world, later_world = comparison.make_worlds(doubts, surprises)
         if loss := _describe_lost_requests(before.serve(world, backends), after.serve(later_world, backends)):
@@ -95,9 +98,9 @@ def _find_affected_backends(before: Site, after: Site, changed: Set[str]) -> set
     return differing | _list_backends_of(changed, (before, after))
 
 
-def _select_concerned_backends(backends: Set[str], surprises: Surprises, sites: Sequence[Site]) -> Set[str]:
-    """Return the backends that every surprise concerns. One about a load balancer or failed checks concerns all."""
-    for doubt, _ in surprises:
+def _select_concerned_backends(backends: Set[str], doubts: Iterable[Doubt], sites: Sequence[Site]) -> Set[str]:
+    """Return the backends that each of the doubts concerns. One about a load balancer or failed checks concerns all."""
+    for doubt in doubts:
         concerns_all = FAILED_CHECKS in doubt.names or any(site.balancers.keys() & doubt.names for site in sites)
         if not concerns_all:
             backends = backends & _list_backends_of(doubt.names, sites)
