@@ -26,6 +26,11 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "the rollback of a restart causes the second of two announced elections": (
+        Site(members="preferred"),
+        [Fault("sudo", "db1"), Wait(1), Act("restart", "db1")],
+        "Rolled back: step 1",
+    ),
     "an unread load balancer still uses the only server of a backend, which is held": (
         Site(shares_machines=True, admin_servers=("app1",), has_probe=False),
         [Act("move-address", "lb1"), Fault("console link", "db2"), Wait(12), Act("maint", "app1"), FollowCard()],

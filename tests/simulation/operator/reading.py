@@ -18,6 +18,8 @@ def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_ne
     """`earlier_caveats` are those of the run that this plan resumes or rolls back."""
     texts = (*plan.notes, *plan.impact.considerations, *(step.description for step in plan.steps))
     caveats = [CAVEAT_BY_CODE[text.code] for text in texts if isinstance(text, Caveat) and text.code]
+    if "election" in caveats:  # one note covers all step-downs, and the plan gives their number
+        caveats += ["election"] * (sum(step.op.moves_primary for step in plan.steps) - 1)
     if plan.unreachable_balancers:
         caveats.append("left out")
     if any(check.name == LASTING_CHECK_NAME and not check.ok for check in plan.checks):
