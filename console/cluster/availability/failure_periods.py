@@ -11,6 +11,7 @@ from console.cluster.availability.own_requests import INTERVALS_TO_KEEP, OwnRequ
 from console.cluster.availability.scattered_errors import MAX_JUDGED_FAILURES, MAX_PERIOD_S
 from console.cluster.availability.team_probes import TeamProbePredictor
 from console.cluster.snapshot import Health, Probe, SuccessState, Traffic
+from console.cluster.snapshot.outcomes import add_up
 from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
 
@@ -144,6 +145,7 @@ class FailurePeriodTracker:
         self._earlier_totals: deque[tuple[float, Traffic]] = deque(maxlen=INTERVALS_TO_KEEP)
         self._sources: dict[tuple[str, str], _Readings] = {}
         self._probes: dict[str, Probe] = {}
+        self._failed_rounds: dict[str, Traffic] = {}
         self.own_requests = OwnRequestTracker()
         self.team_probes = TeamProbePredictor()
         self._uncounted: set[str] = set()
@@ -201,12 +203,19 @@ class FailurePeriodTracker:
         if scattered_for_s:
             readings.include_earlier_errors(at_s - scattered_for_s)
 
+    def sum_failed_rounds(self, balancer: str) -> Traffic:
+        """Return the latest answers of the probes that fail at this load balancer now, and were served before."""
+        names = (name for name, probe in self._probes.items() if probe.balancer in ("", balancer))
+        return add_up([self._failed_rounds.get(name, Traffic()) for name in names])
+
     def add_probe_result(self, probe: Probe, at_s: float) -> None:
         before = self._probes.get(probe.name, Probe(name=probe.name))
         self._probes[probe.name] = probe
         outcomes = probe.totals - before.totals
         self.own_requests.add_round(probe.balancer, outcomes, at_s, is_usually_served=probe.totals.served > 0)
         self.team_probes.add_own_round(probe, outcomes)
+        if outcomes.answered or not probe.failure:
+            self._failed_rounds[probe.name] = outcomes if probe.failure and probe.totals.served else Traffic()
         if not (probe.failure or probe.is_answered_as_usual):
             return
         readings = self._get_readings("balancer probe" if probe.balancer else "site probe", probe.name)

@@ -9,7 +9,8 @@ Invariant: they have failed if the server's peers, or the site before, get far f
 3. Its peers refuse far fewer in the same time, and the server serves less than its part. A scanner that stays on one
    server only adds refusals, and clients that repeat a pattern only move the usual ones there.
 4. Or the whole backend has lost successes to refusals. A few refusals a second may be open tabs whose visitors have
-   left, so these count only after a change, or if no client is served at all.
+   left, so these count only after a change, or if no client is served at all. If nearly all answers are refusals, and
+   so is that of a probe which was served before, they need no comparison with the past, which may be an outage.
 5. The refusals of a fault have failed from the first of the series on. The fault ends only when the server serves
    again, or when it returns to service and is judged anew.
 
@@ -126,6 +127,7 @@ class RefusalJudge:
         self._entries: dict[str, PoolMember] = {}
         self._longest_burst_s = dict.fromkeys(Measure, 0.0)
         self._read_s = at_s
+        self._is_probe_refused = False
 
     def has_fault(self, server: str) -> bool:
         """Whether its refusals have failed, and it has not been seen to serve again."""
@@ -136,12 +138,19 @@ class RefusalJudge:
         return server in self._suspects and self._suspects[server].doubt is not None
 
     def add(
-        self, readings: Sequence[ServerReading], backend: TrafficMeter, at_s: float, *, are_clients_served: bool
+        self,
+        readings: Sequence[ServerReading],
+        backend: TrafficMeter,
+        failed_probes: Traffic,
+        at_s: float,
+        *,
+        are_clients_served: bool,
     ) -> dict[str, int]:
         """Add a reading, and return how many more refusals have failed, by server.
 
         Call this before the meters get the reading.
 
+        `failed_probes` are the latest answers of the probes that fail now, and were served before.
         `are_clients_served`: in the last seconds, not only the requests of probes have succeeded.
         """
         self._entries = {reading.entry.server: reading.entry for reading in readings}
@@ -156,6 +165,7 @@ class RefusalJudge:
         self._totals = totals
         self._read_s = at_s
         self.new_fault_age_s = 0.0
+        self._is_probe_refused = self._select(failed_probes).refused > 0
         for suspect_name, suspect in self._suspects.items():
             self._judge(suspect_name, suspect, are_clients_served=are_clients_served)
         faults = {name: suspect.fault for name, suspect in self._suspects.items()}
@@ -257,6 +267,9 @@ class RefusalJudge:
         total = Answers()
         for _, answers in self._list_answers_since(series):
             total = total.add(answers)
+        if self._is_confirmed_by_probe(series, total):
+            self._begin_common_fault()
+            return
         traffic = self._to_traffic(total, series)
         pasts = series.start.backend_pasts
         loss_share = MIN_REDIRECTED_LOSS_SHARE if self.judges_redirects else MIN_LOSS_SHARE
@@ -272,11 +285,19 @@ class RefusalJudge:
             needed_s = RATE_WINDOW_S - 1
         may_be_tabs = are_clients_served and not is_dense and not suspect.is_new_in(series)
         if series.evidence >= COMPLETE_EVIDENCE and series.duration_s >= needed_s and not may_be_tabs:
-            for each in self._suspects.values():
-                if not each.fault and False in each.series:
-                    self._begin_fault(each, each.series[False])
+            self._begin_common_fault()
         elif series.duration_s >= DOUBT_DURATION_SHARE * needed_s:
             suspect.doubt = Measure.PAST
+
+    def _is_confirmed_by_probe(self, series: RefusalSeries, backend_answers: Answers) -> bool:
+        refuses_nearly_all = backend_answers.share >= 1 - REMAINING_SHARE
+        has_lasted = series.duration_s >= self._choose_duration_s(series, Measure.PEERS)
+        return self._is_probe_refused and refuses_nearly_all and has_lasted and series.evidence >= COMPLETE_EVIDENCE
+
+    def _begin_common_fault(self) -> None:
+        for suspect in self._suspects.values():
+            if not suspect.fault and False in suspect.series:
+                self._begin_fault(suspect, suspect.series[False])
 
     def _choose_duration_s(self, series: RefusalSeries, measure: Measure) -> float:
         """Return how long refusals must last to be no burst.

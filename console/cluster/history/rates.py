@@ -135,7 +135,10 @@ class RateTracker:
             meters.refusals[name] = [RefusalJudge(lifetimes, at_s, judges_redirects=kind) for kind in (False, True)]
         judges = meters.refusals[name]
         are_clients_served = not backend.has_undecided_refusals or self._are_clients_served(balancer, backend)
-        refusals, redirects = (j.add(readings, backend, at_s, are_clients_served=are_clients_served) for j in judges)
+        failed_probes = self._periods.sum_failed_rounds(balancer)
+        refusals, redirects = (
+            judge.add(readings, backend, failed_probes, at_s, are_clients_served=are_clients_served) for judge in judges
+        )
         for entry, meter, *_ in readings:
             meter.has_undecided_refusals = any(judge.has_doubt(entry.server) for judge in judges)
             due = Traffic(
