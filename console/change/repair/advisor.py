@@ -21,7 +21,7 @@ from console.change.planning.planner import make_plan
 from console.change.review.required_confirmation import find_required_confirmation
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Check, Plan
-from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts
+from console.cluster.repair.attempts import SETTLING_TIME, Attempt, Attempts, is_working_server
 from console.cluster.repair.lost_primary import LostPrimaryTracker
 from console.cluster.repair.order import add_repairs
 from console.cluster.site_model.symptoms import has_exited, is_timing_out
@@ -114,6 +114,7 @@ class RepairAdvisor:
             at=self._changed_at,
             has_service_exited=has_service_exited,
             stopped_after_step=stopped_after_step,
+            has_left_server_working=is_working_server(self._monitor.poller.observe(), plan.target),
         )
 
     async def _read_earlier_attempts(self) -> None:
@@ -257,6 +258,7 @@ class RepairAdvisor:
         }
         attempts = (shared | self._own_attempts).values()
         recent = [each for each in attempts if each.at > self._healthy_at and not each.is_withdrawn(snapshot)]
+        recent = [each for each in recent if not each.precedes_fault(snapshot)]
         unhealthy = {name for name, at in self._unhealthy_at.items() if abs(snapshot.at - at) < SETTLING_TIME}
         recovered = unhealthy - _list_unhealthy_nodes(snapshot)
         awaited = {

@@ -15,6 +15,7 @@ from console.cluster.routing.balancer_clients import list_standbys
 from console.cluster.routing.serving import group_by_backend
 from console.cluster.site_model.symptoms import has_exited
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, Severity, Snapshot
+from console.cluster.snapshot.outcomes import add_up
 
 SHARED_FAULT_CODE = "requests-failing"
 SERVER_SYMPTOM_CODES = ("server-failing", "server-down", "server-unknown", "opinions-differ")
@@ -135,7 +136,14 @@ def _list_servers_by_backend(snapshot: Snapshot) -> dict[str, set[str]]:
     held = {server.name for server in snapshot.app_servers if _has_fault_only_out_of_service(server)}
     standbys = list_standbys(snapshot)
     unused = {server.name for server in snapshot.app_servers if _is_out_for_clients(server, standbys)}
-    return {backend: names - exited - held - unused for backend, names in servers.items()}
+    refusing = {server.name for server in snapshot.app_servers if _turns_requests_away(server)}
+    return {backend: names - exited - held - unused - refusing for backend, names in servers.items()}
+
+
+def _turns_requests_away(server: AppServer) -> bool:
+    """Whether the failures of a server are mostly refusals or redirects. It then waits for nothing that others need."""
+    traffic = add_up([entry.traffic for entry in server.known_pool_entries if entry.fault and entry.traffic])
+    return 2 * traffic.turned_away > traffic.failed
 
 
 def _is_out_for_clients(server: AppServer, standbys: set[str]) -> bool:

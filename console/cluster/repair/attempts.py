@@ -4,6 +4,7 @@
 2. A completed action that leaves the cluster in the same state, such as a restart, is used up while the fault lasts.
 3. Any other completed action applies again only if its effect was lost, and that is a new fault.
 4. A run that its operator has stopped is no attempt, unless it has started a service that is stopped again.
+5. A run that was rolled back, after which its server worked, is no attempt against a later fault of that server.
 """
 
 from collections.abc import Collection
@@ -11,6 +12,7 @@ from datetime import datetime, timedelta
 
 from console.base.values.immutable import Immutable
 from console.base.values.outcome import Outcome
+from console.cluster.site_model.readings import State, read_node
 from console.cluster.snapshot import ServiceState, Snapshot
 
 REPEATABLE_ACTIONS = ("restart", "reload", "resync", "step-down")
@@ -31,6 +33,8 @@ class Attempt(Immutable, kw_only=True):
     """Whether the program itself has failed, and not the command that starts it."""
     stopped_after_step: int | None = None
     """The step after which its operator has stopped it; 0 before its first step, and None if it was not stopped."""
+    has_left_server_working: bool = False
+    """Whether its target is a server that was seen to work when the run ended."""
 
     @property
     def is_done(self) -> bool:
@@ -42,6 +46,11 @@ class Attempt(Immutable, kw_only=True):
         if self.stopped_after_step and self.action == "start" and node:
             return node.service_state is not ServiceState.STOPPED
         return self.stopped_after_step is not None
+
+    def precedes_fault(self, snapshot: Snapshot) -> bool:
+        """Whether its server has failed only after the rollback of the run (rule 5)."""
+        was_harmless = self.outcome is Outcome.FAILED and self.has_left_server_working
+        return was_harmless and not is_working_server(snapshot, self.target)
 
     def describe_failure(self) -> str:
         return f"{self.action} {self.target} {'did not help' if self.is_done else 'has failed'}"
@@ -88,3 +97,8 @@ class Attempts(Immutable):
         """A completed run on one of these nodes whose effect may not be visible yet."""
         recent = (attempt for attempt in self._newest_first if abs(now - attempt.at) < SETTLING_TIME)
         return next((attempt for attempt in recent if attempt.is_done and attempt.target in targets), None)
+
+
+def is_working_server(snapshot: Snapshot, name: str) -> bool:
+    server = snapshot.find_app_server(name)
+    return server is not None and read_node(snapshot, server).state is State.WORKS
