@@ -308,7 +308,7 @@ def test_a_change_without_confirmation_names_the_missing_options_or_the_mistake(
 
 
 def test_a_plan_shows_the_options_that_confirm_it(tmp_path: Path, memory: str) -> None:
-    for words, options in (("drain app2", "--yes"), ("restart db2", "--confirm db2"), ("add-server app2", "")):
+    for words, options in (("drain app2", "--yes"), ("remove-member db2", "--confirm db2"), ("add-server app2", "")):
         _, out, _ = watchkeeper(tmp_path, "plan", *words.split(), "--cluster", memory)
         last = out.splitlines()[-1]
         assert last == f"options for `run`: {options} --reason TEXT" if options else last.startswith("plan ")

@@ -281,7 +281,7 @@ def test_a_cache_can_be_set_where_the_memory_is_unknown() -> None:
         (ADD, CALM, "previous replica set of db4: none"),
         (ADD, CALM, "27017: not a member yet"),
         (ADD, DB2(health=DOWN, reason="refused"), "ago: refused"),
-        ("drain app2", LB2(writable=False, read_only_reason="level user"), "no: level user"),
+        ("drain app2", LB2(writable=False, read_only_reason="level user"), "lb2 accepts no changes: level user"),
         (
             "drain app2",
             with_pools(with_pools(CALM, "app1", saturated=True), "app2", saturated=True),
