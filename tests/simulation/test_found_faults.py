@@ -26,6 +26,35 @@ from tests.simulation.world.site import Site
 pytestmark = pytest.mark.thorough
 
 CASES = {
+    "a server hangs after its restart was rolled back for the fault of another": (
+        Site(server_count=2),
+        [
+            Fault("refusals", "app1", after_steps=10),
+            FollowRunbook("rolling-restart"),
+            Wait(12),
+            Fault("hang", "app2"),
+            Wait(30),
+            FollowCard(),
+        ],
+        "Now: restart app2",
+    ),
+    "the only server in service begins to redirect the few clients": (
+        Site(server_count=2, members="five", shares_machines=True, shares_service=True, requests_per_s=0.5),
+        [Fault("redirects", "app1", after_steps=21), FollowRunbook("rolling-update")],
+        "50 s  the runbook has stopped",
+    ),
+    "a server that refuses every request returns during an outage": (
+        Site(server_count=2),
+        [
+            Fault("refusals", "app1"),
+            Wait(12),
+            Act("maint", "app1"),
+            Fault("hang", "app2"),
+            Wait(40),
+            Act("ready", "app1"),
+        ],
+        "run ready app1",
+    ),
     "the rollback of a restart causes the second of two announced elections": (
         Site(members="preferred"),
         [Fault("sudo", "db1"), Wait(1), Act("restart", "db1")],
@@ -1250,5 +1279,17 @@ def test_an_updated_server_returns_at_once_if_the_only_other_one_fails_during_it
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story
     assert story.index("run restart app2") < story.index("fault: app1 refuses") < story.index("Restart app2: done")
+    assert "so app1 is out of service again" in story
+    assert timeline.world.measure_service()["app"] == 1, story
+
+
+@pytest.mark.parametrize(("after_steps", "moment"), [(16, "Put app2 into maintenance: done"), (21, "run ready app2")])
+def test_an_updated_server_returns_and_stays_if_the_only_other_one_fails(after_steps: int, moment: str) -> None:
+    site = Site(server_count=2, shares_machines=True, members="five", requests_per_s=0.5)
+    events = [Fault("redirects", "app1", after_steps=after_steps), FollowRunbook("rolling-update")]
+    timeline = play(Scenario(site, events))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert "fault: app1" in story.partition(moment)[2].splitlines()[1], story
     assert "so app1 is out of service again" in story
     assert timeline.world.measure_service()["app"] == 1, story

@@ -238,7 +238,8 @@ def _choose_after_last_step(plan: Plan, signal: Signal) -> Ending:
     if _can_rollback_help(plan, last, signal):
         return Ending(Reaction.ROLL_BACK_AND_MEASURE, f"{signal.message} after the last step")
     changes = [step.op for step in plan.steps if not step.op.writes_only_files]
-    if signal.do_other_servers_work and changes and changes[-1].new_admin_state is Admin.READY:
+    may_be_own_fault = signal.do_other_servers_work and signal.can_run_be_cause
+    if may_be_own_fault and changes and changes[-1].new_admin_state is Admin.READY:
         return _choose_for_failing_server(plan, last, f"{signal.message} since {plan.target} has returned")
     return Ending(Reaction.KEEP_AND_SUGGEST_WAY_OUT, signal.message)
 

@@ -6,11 +6,13 @@ Invariant: in doubt, it can. These are the exceptions:
 2. A member cannot break the certificate of the site, or close its port.
 3. If writes stop during a change of a backend or of a load balancer, that explains the errors of the servers. Only a
    change that stops a service can have stopped writes.
+4. A server that has returned, and serves every request, has not caused the errors that its peers send.
 
 Example: db4 is in its initial sync when all servers begin to fail. By rule 1 the run is not rolled back.
 """
 
 from console.change.values.plan import Plan
+from console.cluster.availability.returned_server import ReturnedServer
 from console.cluster.routing.balancer_clients import is_standby
 from console.cluster.snapshot import MemberState, ProbeFailure, Snapshot, SuccessState
 
@@ -30,6 +32,10 @@ def can_have_caused_failure(plan: Plan, before: Snapshot, now: Snapshot) -> bool
         return False
     if is_member and not (is_server or is_balancer):
         return not _only_copies_data(before, now, name) and (stops_service or not has_address_broken)
+    server = now.find_server_of_service(name)
+    only_returns_server = plan.effect.returns_to_service and not (is_member or is_balancer)
+    if server and only_returns_server and ReturnedServer(name=server.name, before=before).serves_while_peers_fail(now):
+        return has_address_broken
     have_writes_stopped = _are_writes_stopped(now) and not _are_writes_stopped(before)
     return is_member or stops_service or has_address_broken or not have_writes_stopped
 

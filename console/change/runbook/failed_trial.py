@@ -30,7 +30,7 @@ from console.change.values.action import ReverseAction
 from console.change.values.events import join_sentences
 from console.change.values.plan import Plan, PlanError, describe_blocking_checks
 from console.cluster.fault_tolerance.impact import SafetyGrade
-from console.cluster.snapshot import Admin
+from console.cluster.snapshot import Admin, SuccessState
 from console.cluster.snapshot.activity import Effect
 
 TAKE_OUT_PARAMETERS = (("deadline", 10), ("at-deadline", "end-sessions"))
@@ -50,6 +50,9 @@ class TrialRepair:
 
     async def repair(self, problem: StageError) -> AsyncIterator[RunbookEvent]:
         """Return the healthy nodes and take failing servers out, if one on trial fails requests. Raises TrialFailed."""
+        do_requests_succeed = self._context.session.snapshot.availability.requests.result is SuccessState.YES
+        if not (do_requests_succeed or self._trials.has_suspects()):
+            await self._trials.wait_for_results(lambda: False)  # a probe shows a fault before the counters do
         if not self._trials.has_suspects():
             return
         sentence_by_node: dict[str, str] = {}

@@ -280,8 +280,7 @@ class StageRunner:
         server = snapshot.find_server_of_service(plan.target)
         is_no_capacity = server is not None and not server.is_serving
         if not self._progress.is_rolling_back:
-            has_one_role = not list_service_peers(snapshot.nodes, plan.target)
-            prepares_return = plan.effect is Effect.RESTART and is_no_capacity and has_one_role
+            prepares_return = _prepares_return(plan.effect, plan.target, snapshot)
             return prepares_return or (plan.effect.returns_to_service and bool(self.trials.failures))
         returns_node = plan.effect.takes_out_of_service if undo_id else plan.effect.returns_to_service
         return is_no_capacity or returns_node or plan.action in (run_command.NAME, copy_file.RESTORE_NAME)
@@ -384,7 +383,10 @@ class StageRunner:
 
         A node is also put back after changes of other nodes. These are returned, and hold back the next other change.
         """
-        if find_action(task.stage.planned_action).effect.returns_to_service and not self.state_accepted:
+        effect = find_action(task.stage.planned_action).effect
+        target = task.fill_placeholders(task.stage.on)
+        is_on_way_back = effect.returns_to_service or _prepares_return(effect, target, self._session.snapshot)
+        if is_on_way_back and not self.state_accepted:
             snapshot = await self._read_before(task)
             return snapshot, self._list_worse(task, snapshot)
         snapshot = await wait_until(
@@ -807,3 +809,10 @@ def _raise_if_ended(task: StageTask, answer: Answer) -> Answer:
     if answer.choice == "unwind":
         raise RollbackRequested(f"requested by the operator at '{task.label}'")
     return answer
+
+
+def _prepares_return(effect: Effect, target: str, snapshot: Snapshot) -> bool:
+    """Whether a change is the restart of a server that gets no clients, and whose service has no other role."""
+    server = snapshot.find_server_of_service(target)
+    is_out = server is not None and not any(entry.serving for entry in server.entries)
+    return effect is Effect.RESTART and is_out and not list_service_peers(snapshot.nodes, target)

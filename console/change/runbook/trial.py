@@ -217,7 +217,7 @@ class ServerTrials:
         """Whether more time may still decide this trial."""
         snapshot = self._context.session.snapshot
         server = snapshot.find_app_server(trial.period.name)
-        if server is None or server.name in self._accepted_names:
+        if server is None or server.name in self._accepted_names or trial.period.fails_without_peer(snapshot):
             return False
         rate_per_s = snapshot.load.requests_per_s
         if trial.has_bad_signs(snapshot):

@@ -80,6 +80,19 @@ class ReturnedServer(Immutable, kw_only=True):
         leaves_many_unanswered = Symptom.WAITING in list_worse_outcomes(peers, own)
         return refuses_many or leaves_many_unanswered
 
+    def serves_while_peers_fail(self, snapshot: Snapshot) -> bool:
+        """Whether it has served every request since its return, while its peers have failed or refused several."""
+        entries = self._list_entries(snapshot)
+        own = self._count(entries)
+        peers = self._count(self._list_peers(snapshot, entries))
+        serves_all = own.served == own.attempts >= MIN_TRIAL_REQUESTS
+        return serves_all and peers.answered - peers.served >= MIN_TRIAL_REQUESTS
+
+    def fails_without_peer(self, snapshot: Snapshot) -> bool:
+        """Whether it fails requests as the only server in service. Only the return of another can decide its trial."""
+        entries = self._list_entries(snapshot)
+        return any(entry.fault for entry in entries) and not self._list_peers(snapshot, entries)
+
     def shares_errors(self, snapshot: Snapshot) -> bool:
         """Whether it has errors as its peers have, and does no worse than they do in any other way."""
         entries = self._list_entries(snapshot)
