@@ -52,6 +52,13 @@ def check_confirmation(run: Run, lock: ClusterLock, current: Plan) -> None:
         if not plan.is_confirmed_by(given.typed_text):
             hint = f"Type {plan.text_to_type} to confirm (`{plan.cli_confirm_option}`)"
             raise RunRefused(f"this plan {plan.risk_description}. {hint}{plan.warning_advice}")
+    _check_needless_name(run.confirmed_plan, given.typed_text)
+
+
+def _check_needless_name(plan: Plan, typed_text: str | None) -> None:
+    """Raise RunRefused if the loss of a spare was confirmed for another node: the operator may mean that one."""
+    if plan.impact.is_routine and typed_text and typed_text not in (plan.target, plan.cluster):
+        raise RunRefused(f"this plan is for {plan.target}, but the confirmation has another name. Correct one of them")
 
 
 def check_typed_cluster_name(run: Run, lock: ClusterLock) -> None:
