@@ -56,11 +56,10 @@ def test_a_repeated_name_adds_a_file_to_the_load_balancer(tmp_path: Path) -> Non
     (tmp_path / "global.cfg").write_text("global\n stats socket /run/lb.sock level admin\n")
     (tmp_path / "shop.cfg").write_text("backend shop\n server app1 10.0.1.11:8080\n")
     files = ["--haproxy", f"lb1={tmp_path / 'global.cfg'}", "--haproxy", f"lb1={tmp_path / 'shop.cfg'}"]
-    table, done = written(tmp_path, *files)
+    table, _ = written(tmp_path, *files)
     [balancer] = table["balancers"]
     assert (balancer["socket"], balancer["backends"]) == ("unix:///run/lb.sock", ["shop"])
-    assert "config" not in balancer  # the console writes only one file
-    assert "its running state is not compared with its configuration" in done.stderr
+    assert balancer["config"] == [str(tmp_path / "global.cfg"), str(tmp_path / "shop.cfg")]
 
 
 def test_a_cluster_file_that_could_not_be_read_again_is_not_written(tmp_path: Path) -> None:
