@@ -37,6 +37,8 @@ class ProcessEnd(Immutable, kw_only=True):
     is_own_failure: bool | None = None
     """Whether it ended by an error of its own; None if only its closed port shows the end."""
     restart_count: int = 0
+    is_hidden_crash_loop: bool = False
+    """Whether a process manager restarts it. Its starts are then not counted, and `at` may not be its newest end."""
 
 
 def select_last_errors(

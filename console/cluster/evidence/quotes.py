@@ -310,7 +310,8 @@ class QuoteChooser:
         if not self._fault.ends or is_on_peers or entry.request or occurrences[-1][0] < onset:
             return None
         has_ended_too = occurrences[-1][0] <= self._fault.noticed_at + SAME_FAILURE_TIME
-        is_of_loop = _may_come_with_each_start(occurrences, self._fault.ends)
+        is_of_hidden_loop = any(end.is_hidden_crash_loop and end.program == entry.source for end in self._fault.ends)
+        is_of_loop = is_of_hidden_loop or _may_come_with_each_start(occurrences, self._fault.ends)
         return onset if has_ended_too or is_of_loop or entry.level == "fatal" else None
 
     def _compare_peers(self, key: GroupKey, tally: ErrorTally) -> Iterator[tuple[str, bool]]:

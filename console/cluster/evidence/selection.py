@@ -130,6 +130,7 @@ def _list_exits(fault: Fault, snapshot: Snapshot, reports: Mapping[str, NodeRepo
                     program=clue.subject,
                     is_own_failure=clue.is_own_failure,
                     restart_count=clue.restart_count,
+                    is_hidden_crash_loop=clue.is_hidden_crash_loop,
                 )
 
 

@@ -61,10 +61,11 @@ def _describe_from_logs(evidence: Evidence, snapshot: Snapshot, suspects: tuple[
         return Correction(
             f"correct this error on {hosts}, or on {abbreviate_names(error.nodes)}", (*suspects, *error.nodes)
         )
+    if any(fact.is_hidden_crash_loop for fact in evidence.facts):
+        # The quote may say only that a process has ended.
+        return Correction(f"correct what ends the processes on {hosts}", suspects)
     if error:
         return Correction(f"correct this error on {hosts}", suspects)
-    if any(fact.is_hidden_crash_loop for fact in evidence.facts):
-        return Correction(f"find in the logs of the process manager on {hosts} why its processes end", suspects)
     return Correction(f"find and correct the {inflect(len(suspects), 'fault', 'common fault')} on {hosts}", suspects)
 
 

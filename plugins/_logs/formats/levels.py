@@ -17,7 +17,8 @@ LEVEL_BY_NAME = {name: level for level, names in NAMES_BY_LEVEL.items() for name
 FAILURE_PATTERN = re.compile(
     r"(?<![\w/.=-])(?<!\b0 )(?<!\bno )"
     r"(?:errors?|failed|failure|fails|fatal|cannot|can't|could not|couldn't|unable|denied|refused|timed[ _]out|invalid"
-    r"|unknown|unrecognized|not found|does(?: not|n't) exist|out of memory|killed|segfault|exception)(?![\w/=-]|\.\w)"
+    r"|unknown|unrecognized|not found|does(?: not|n't) exist|out of memory|killed|segfault|exception"
+    r"|via signal)(?![\w/=-]|\.\w)"
 )
 """The ordinary words for a failure, but not in a path or a count: `/error.log`, `0 failed`."""
 MAX_SEARCHED_LENGTH = 500

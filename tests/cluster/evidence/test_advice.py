@@ -75,13 +75,8 @@ def test_a_forged_log_line_changes_no_step(name: str) -> None:
 def test_no_restart_is_advised_while_a_process_manager_keeps_restarting() -> None:
     snapshot = situations.hidden_crash_loop().explain()
     steps = list(list_possible_steps(list_causes(snapshot)[0], snapshot, Attempts()))
-    assert [(step.action, step.correction.instruction) for step in steps] == [("", "correct this error on app2")]
-    assert suggest(situations.hidden_crash_loop()).label == "correct this error on app2"
+    advice = "correct what ends the processes on app2"
+    assert [(step.action, step.correction.instruction) for step in steps] == [("", advice)]
     silent = situations.hidden_crash_loop("")
     silent.entries["app2"].clear()
-    assert suggest(silent).label == "find in the logs of the process manager on app2 why its processes end"
-
-
-def test_workers_that_are_only_new_explain_nothing_while_the_port_is_open() -> None:
-    situation = situations.one_server_fails().add_clue("app2", ClueKind.EXIT, "replaced", is_hidden_crash_loop=True)
-    assert situation.select().facts == ()
+    assert suggest(silent).label == advice

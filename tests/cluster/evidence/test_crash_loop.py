@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.api import Clue, LogExcerpt, NodeLine
+from console.api import Clue, ClueKind, LogExcerpt, NodeLine
 from console.cluster.evidence.masking import mask_entry
 from console.presentation.card import present_card
 from plugins._logs.formats import parse_journal
@@ -104,3 +104,23 @@ def test_the_card_quotes_the_exception_at_each_moment(nodes: str, repetitions: i
         texts = present_card(replace(situation.snapshot, evidence=(evidence,))).texts
         assert EXCEPTION in texts["Error"]
         assert not evidence.quotes[0].is_doubtful
+
+
+@pytest.mark.parametrize("age_of_end_s", [1, 4, 8])
+def test_the_log_of_a_process_manager_is_quoted_whenever_an_end_was_last_seen(age_of_end_s: int) -> None:
+    line = "PM2 log: App [parse:0] exited with code [0] via signal [SIGINT]"
+    situation = one_server_fails()
+    situation.entries["app2"].clear()
+    situation.log("app2", line, range(-300, AGE_S, 3), source="pm2-parse", level="warning")
+    end = Clue(
+        kind=ClueKind.EXIT,
+        source="kernel",
+        subject="pm2-parse",
+        text="pm2-parse is active, but its processes keep ending and restarting",
+        at=situation.get_time(AGE_S - age_of_end_s),
+        is_own_failure=True,
+        is_hidden_crash_loop=True,
+        restart_count=1,
+    )
+    situation.clues["app2"].append(end)
+    assert [quote.text for quote in situation.select().quotes] == [line]

@@ -38,6 +38,11 @@ def make_journal(program: str, *messages: object, priority: int = 6) -> str:
             "LoginException: no session in a.php:3",
         ),
         ("Dec 28 16:00:00 db1 kernel: [ 1.5] Killed process 7 (a) total-vm:9kB", "warning", "Killed process 7 (a)"),
+        (
+            "2026-12-28T16:00:00: PM2 log: App [a:0] exited with code [0] via signal [SIGINT]",
+            "warning",
+            "PM2 log: App [a:0] exited with code [0] via signal [SIGINT]",
+        ),
         ("opened /var/log/error.log, 0 failed", "info", "opened /var/log/error.log, 0 failed"),
         ('10.0.0.1 - ERROR [28/Dec/2026:16:00:00 +0100] "GET / HTTP/1.1" 200 5 "-" "fatal error"', "info", "HTTP 200"),
         (f"ter2')\n#1 {{main}}\n{NGINX}first", "error", "first"),
