@@ -105,6 +105,9 @@ class RecordedPoller:
         self.store.set_console_state(self._console_state)
         return self.store.make_snapshot(OPENED_S + self.elapsed_s, datetime.now(UTC))
 
+    def observe(self) -> Snapshot:
+        return self.store.make_snapshot(OPENED_S + self.elapsed_s, datetime.now(UTC), with_findings=False)
+
     async def refresh(self, **_: object) -> None:
         pass
 
