@@ -191,8 +191,7 @@ async def test_a_server_that_fails_requests_is_stopped_at_once_and_gone_again(tm
         world.fail_requests("app4")
         run = await change(session, "add-server", "app4", {"hold": 1})
         assert await finished(run) is Outcome.FAILED
-        assert last(run).startswith("7 of 120 requests to app4 failed in app on lb")  # whichever is read first
-        assert last(run).endswith("Rolled back; no changes remain")
+        assert last(run) == "app4 has failed 28 of its 28 requests. Rolled back; no changes remain"
         assert world.get_pool_entries("app4") == set()
 
 
