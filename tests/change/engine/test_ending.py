@@ -114,7 +114,8 @@ ENDINGS = [
     ("maint", 2, "CLIENTS_FAIL", "others", "KEEP_AND_SUGGEST_WAY_OUT"),
     ("restart", 4, "CLIENTS_FAIL", "cause", "KEEP_AND_SUGGEST_WAY_OUT"),
     ("restart", 4, "CLIENTS_FAIL", "cause others", "TAKE_SERVER_OUT"),
-    ("ready", 1, "CLIENTS_FAIL", "others", "ROLL_BACK"),
+    ("ready", 1, "CLIENTS_FAIL", "cause others", "ROLL_BACK"),
+    ("ready", 1, "CLIENTS_FAIL", "others", "KEEP_AND_SUGGEST_WAY_OUT"),
     ("first ready", 1, "CLIENTS_FAIL", "cause", "KEEP_AND_SUGGEST_WAY_OUT"),
     ("first ready of a runbook", 1, "CLIENTS_FAIL", "", "RETURN_TO_DOWNTIME"),
     ("reload", 2, "CLIENTS_FAIL", "cause standby", "KEEP_AND_SUGGEST_WAY_OUT"),
@@ -150,7 +151,7 @@ def test_the_table_has_every_signal_and_every_reaction() -> None:
         ("maint", 2, "WORSE_DURING_WAIT", "", "service got worse after step 1 of 2: errors"),
         ("restart", 2, "WORSE_AFTER_STEP", "cause", "service got worse after step 2: errors"),
         ("maint", 2, "CLIENTS_FAIL", "cause", "errors after the last step"),
-        ("restart", 4, "CLIENTS_FAIL", "others", "errors since app2 has returned"),
+        ("restart", 4, "CLIENTS_FAIL", "cause others", "errors since app2 has returned"),
         ("reload with standby", 2, "PROOF_FAILED", "standby", "after the reload, no answer"),
     ],
 )
