@@ -16,7 +16,6 @@ from console.change.engine.service_guard import ServiceGuard
 from console.change.journal import events
 from console.change.operations.members.other_members import describe_foreign_change
 from console.change.operations.nodes.host_checks import check_hosts, list_step_inspections
-from console.change.operations.pools.session_wait import NoSessions
 from console.change.planning.judgement import has_impact_ahead, judge_operations
 from console.change.values.events import EventKind
 from console.change.values.plan import Check, Step, describe_blocking_checks
@@ -52,17 +51,9 @@ class StepGate:
         if hands_back:  # no earlier judgement has included it
             is_due = remaining[0].op.causes_election
         else:
-            has_impact = has_impact_ahead(run.plan, remaining) and not self._is_judged_after_short_wait(remaining)
-            is_due = number > first and (follows_copy or has_impact)
+            is_due = number > first and (follows_copy or has_impact_ahead(run.plan, remaining))
         is_judged = is_due and not run.stopped_by
         return await self._wait(number, remaining[0], _drop_restoring_steps(remaining) if is_judged else ())
-
-    def _is_judged_after_short_wait(self, remaining: Sequence[Step]) -> bool:
-        """Return whether the first of these steps is a wait that ends at once, and the one after it will be judged."""
-        if len(remaining) < 2 or remaining[1].op.is_wait or not isinstance(wait := remaining[0].proof, NoSessions):
-            return False
-        is_short = remaining[0].op.is_wait and wait.is_about_to_hold(self._cluster.poller.observe())
-        return is_short and has_impact_ahead(self._run.plan, remaining[1:])
 
     async def wait_before_rollback(self, number: int) -> str:
         """Wait until a requested rollback may start; return why it must not. That of a failed step never waits."""

@@ -34,7 +34,9 @@ async def test_a_direct_client_is_named(session: Session, world: World, action: 
     world.connected_clients[target].append(BILLING)
     plan = await make_plan(session, action, target)
     assert f"clients that connect only to {target}: billing at 10.0.0.7; any {fate}" in warned(plan)
-    assert (plan.hash, plan.text_to_type, plan.blocking_checks) == (idle.hash, idle.text_to_type, ())
+    assert (plan.hash, plan.blocking_checks) == (idle.hash, ())
+    # A loss of the last spare vote is routine only if the plan names no other harm.
+    assert (idle.text_to_type, plan.text_to_type) == (None, None if action == "step-down" else target)
 
 
 async def test_clients_of_several_members_cause_no_warning(session: Session, world: World) -> None:

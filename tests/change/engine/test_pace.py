@@ -5,13 +5,12 @@ import time
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
-from unittest.mock import AsyncMock, patch
+from unittest.mock import AsyncMock
 
 import pytest
 
 from console.base.system.waiting import POLL_INTERVAL_S
 from console.base.values.outcome import Outcome
-from console.change.engine import precondition
 from console.change.engine.run import Run
 from console.change.engine.service_guard import ERROR_REPORTING_DELAY_S
 from console.change.values.events import EventKind
@@ -133,20 +132,6 @@ async def test_maintenance_needs_no_second_wait_if_no_client_can_reach_the_drain
         assert run.plan.steps[3].op.stopped_service
         proved_s = find_event_time_s(run, 3, EventKind.STEP_VERIFIED)
         assert find_event_time_s(run, 4, EventKind.STEP_STARTED) - proved_s < POLL_INTERVAL_S
-
-
-@pytest.mark.parametrize(("session_count", "judged_steps"), [(0, [3, 5]), (1, [2, 3, 5])])
-async def test_a_run_is_judged_before_a_wait_only_if_that_may_last(
-    tmp_path: Path, session_count: int, judged_steps: list[int]
-) -> None:
-    async with memory_session(tmp_path) as (session, world):
-        world.set_sessions("app2", session_count)
-        with patch.object(precondition, "judge_operations", wraps=precondition.judge_operations) as judge:
-            run = await start_as_person(session, "restart", "app2")
-            await reach(run, 2)
-            world.set_sessions("app2", 0)
-            assert await run.wait() is Outcome.DONE
-        assert [run.plan.steps.index(call.args[1][0]) + 1 for call in judge.call_args_list] == judged_steps
 
 
 async def test_few_requests_do_not_end_the_watch_of_a_step(tmp_path: Path) -> None:

@@ -3,7 +3,6 @@
 import asyncio
 import time
 from collections.abc import Mapping, Sequence
-from math import inf
 
 from msgspec import field
 
@@ -82,10 +81,6 @@ class NoSessions(Immutable, Proof, tag="NoSessions"):
         if not remaining:
             return ProofResult(True, "no session is counted; old workers were not checked")
         return ProofResult(False, _describe_sessions(snapshot, pools, remaining))
-
-    def is_about_to_hold(self, snapshot: Snapshot) -> bool:
-        """Return whether all sessions are counted, and none was left at the latest reading."""
-        return not self.servers_without_counters and self.evaluate(snapshot, inf).is_satisfied
 
     def _is_left_to_maint(self, pool: PoolMember, since_s: float) -> bool:
         """Whether the wait gives up on this entry, and leaves its sticky clients to the maintenance that follows.
