@@ -117,7 +117,7 @@ class _ClientMeter:
             late_end_s = max(end_s, _get_monotonic_time_s(_find_election_proof(run)) + ELECTION_ERROR_DELAY_S)
 
         async def is_counted() -> bool:
-            if self._poller.counted_until_s >= late_end_s or run.stopped_by or run.stopped_by_guard:
+            if self._poller.counted_until_s >= late_end_s or run.stopped_by:
                 return True
             if not impact.election or run.since_effect is None:
                 return False
