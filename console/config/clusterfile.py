@@ -2,7 +2,8 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from datetime import date
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any
@@ -19,9 +20,9 @@ from console.base.values.address import normalize_host
 from console.base.values.text import sanitize
 from console.cluster.identity.shared_machines import assign_machines
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.config.accepted_risks import AcceptedRiskTable, check_accepted_risks
 from console.config.tables import NodeTable, RecordingTable, RolesTable
 from console.ports.plugins import PluginLoader
+lazy from console.cluster.findings.accepted_risks import find_code_problem
 
 MAX_FILE_BYTES = 4 * 2**20
 """The largest cluster file: enough for 5,000 nodes with 800 bytes each."""
@@ -290,3 +291,33 @@ def _require_unique(key_path: str, names: list[str], required_key: str = "name")
 def _list_units(node: NodeTable) -> tuple[str, ...]:
     units = (node.service or {}).get("unit", [])
     return tuple(map(str, units if isinstance(units, list) else [units]))
+
+
+class AcceptedRiskTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """One warning that the site lives with for a time."""
+
+    code: str
+    subject: str
+    reason: str
+    until: Any
+    """The last day on which it is accepted, written with or without quotes. `check_accepted_risks` makes it a date."""
+    fault: str = ""
+
+
+def check_accepted_risks(tables: Sequence[AcceptedRiskTable]) -> None:
+    """Validate the tables, and convert each `until` to a date. Raises InvalidValueError.
+
+    A wrong subject is a finding instead, because only the cluster knows all names.
+    """
+    for index, table in enumerate(tables):
+        path = f"$.accepted_risks[{index}]"
+        if problem := find_code_problem(table.code):
+            raise InvalidValueError(f"{path}.code", problem)
+        for key, text in (("subject", table.subject), ("reason", table.reason)):
+            if not text.strip():
+                raise InvalidValueError(f"{path}.{key}", "empty; it is required")
+        try:
+            table.until = date.fromisoformat(str(table.until))
+        except ValueError:
+            problem = f"expected a date such as 2027-03-01, got '{table.until}'"
+            raise InvalidValueError(f"{path}.until", problem) from None

@@ -14,7 +14,6 @@ from .checks import parse_health_check, split_address
 from .config import is_loaded_from_folder, parse_backends
 from .options import parse_options
 from .proxies import ProxyConfig
-from .routing import find_host_by_backend, redirects_to_https
 from .sections import SECTION_KEYWORDS, Line, SourceFile, parse_files
 from .sockets import Socket, choose_socket
 from .state_setup import describe_template_lines
@@ -40,6 +39,11 @@ WEB_PORTS = (80, 443)
 """Ports that are taken for HTTP in `mode tcp`, too."""
 NO_CONFIG_EFFECT = "its running state is not compared with its configuration, and a reload reverts changes"
 SectionLines = list[list[str]]
+HOST_TEST_PATTERN = re.compile(
+    r"(?:(?:req\.)?hdr(?:_dom|_end)?\(host\)|ssl_fc_sni|req[._]ssl_sni)\S*(?: -i| -m (?:str|dom|end))* (\w[\w.-]*)",
+    re.IGNORECASE | re.ASCII,
+)
+HTTPS_REDIRECT_PATTERN = re.compile(r"(http-request )?redirect .*\b(scheme|location|prefix) https")
 
 
 class DiscoveredBalancerConfig(msgspec.Struct):
@@ -367,3 +371,27 @@ def _read_bind(addresses: str, *options: str, http: bool) -> Iterator[api.Writte
         is_tcp = "@" not in address or address.startswith(TCP_PREFIXES)
         if port and is_tcp and "$" not in host and (http or port in WEB_PORTS):
             yield api.WrittenFrontend(address=host, port=port, tls="ssl" in options or (not http and port == 443))
+
+
+def redirects_to_https(body: Sequence[list[str]]) -> bool:
+    """Whether a section redirects to HTTPS.
+
+    HAProxy then answers a request without TLS itself, also while all servers are down.
+    """
+    return any(HTTPS_REDIRECT_PATTERN.match(" ".join(words)) for words in body)
+
+
+def find_host_by_backend(header: Sequence[str], body: Sequence[list[str]]) -> dict[str, str]:
+    """Return the backends that a request for `/` can reach, each with the host name that selects it, or "" for any."""
+    tests = {words[1]: " ".join(words[2:]) for words in reversed(body) if words[0] == "acl" and words[2:]}
+    hosts = dict.fromkeys(header[1:2], "") if header[0] == "listen" else {}
+    for words in body:
+        match words:
+            case ["default_backend" | "use_backend", backend]:
+                hosts.setdefault(backend, "")
+            case ["use_backend", backend, "if", name] if test := HOST_TEST_PATTERN.match(tests.get(name, "")):
+                hosts[backend] = test[1]
+            case ["use_backend", backend, "if", "{", *condition, "}"] if "}" not in condition:
+                if test := HOST_TEST_PATTERN.match(" ".join(condition)):
+                    hosts[backend] = test[1]
+    return hosts

@@ -4,12 +4,14 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
+lazy from cryptography import x509
+lazy from cryptography.x509.oid import NameOID
+
 from console.api import Immutable, Permission, ScriptFile, Use
 
 from .client import EXTERNAL_MECHANISMS, ClientOptions, Login
 from .errors import format_grant_command
 from .lease import DATABASE
-from .subject import read_subject
 
 WHERE_TO_RUN_HINT = "mongosh, connected to the Primary as an administrator"
 NO_ACCESS_CONTROL_NOTE = (
@@ -256,3 +258,12 @@ def _describe_missing_users(use: Use, monitor: Login, operator: Login | None, op
         yield f"Then add username = {json.dumps(MONITOR_USER)} and its password to [replica_set]."
     if use in OPERATOR_ROLES and operator is None:
         yield f"Then add username = {json.dumps(OPERATOR_USER)} and its password to [replica_set.operator]."
+
+
+def read_subject(certificate_file: str) -> str:
+    """The subject of a certificate as MongoDB writes it; empty without a certificate."""
+    if not certificate_file:
+        return ""
+
+    names = {NameOID.EMAIL_ADDRESS: "emailAddress", NameOID.SERIAL_NUMBER: "serialNumber"}
+    return x509.load_pem_x509_certificate(Path(certificate_file).read_bytes()).subject.rfc4514_string(names)

@@ -2,15 +2,29 @@
 
 import asyncio
 from asyncio import StreamReader, StreamWriter
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
+from ipaddress import IPv6Address, ip_address
 
 import msgspec
 
-from console.api import Completed, Context, HostCommand, HostKey, Machine, Route, Shell, ShellError, Tunnel, expand_home
+from console.api import (
+    Completed,
+    Context,
+    HostCommand,
+    HostKey,
+    Machine,
+    ReadingShell,
+    Route,
+    Shell,
+    ShellError,
+    Tunnel,
+    expand_home,
+)
+from plugins._shared.host.scripts import load_script
 lazy from plugins._shared.host.root_files import RootFiles
 
-from .machine import read_machine
 from .stamps import HOST_STAMP_COMMAND
 from .tunnel import SSHTunnel
 lazy from .hosts import HostConnections
@@ -18,6 +32,8 @@ lazy from .program import SSHProgram
 lazy from .target import ConnectionSettings
 
 DEFAULT_CONFIG_PATH = "~/.ssh/config"
+MACHINE_TIMEOUT_S = 5.0
+MACHINE_SCRIPT = load_script(__file__, "machine.sh")
 
 
 class SSH:
@@ -175,3 +191,33 @@ class _Shell:
 
 
 PROVIDES = {"shell": SSH}
+
+
+async def read_machine(shell: Shell, names: Collection[str], *, with_containers: bool) -> Machine:
+    """Return the name, the identity and the addresses of a machine, and how it resolves `names`. Raises ShellError."""
+    argv = ["sh", "-c", MACHINE_SCRIPT, "sh", "yes" if with_containers else "no", str(len(names))]
+    result = await ReadingShell(shell).run(
+        argv, timeout_s=MACHINE_TIMEOUT_S, stdin="".join(f"{name}\0" for name in names).encode()
+    )
+    values: defaultdict[str, list[str]] = defaultdict(list)
+    for label, *words in filter(None, map(str.split, result.stdout.splitlines())):
+        values[label] += words
+    if not values["hostname"]:
+        raise ShellError("the host does not print its name; allow this user to run commands there")
+    return Machine(
+        hostname=values["hostname"][-1],
+        instance_id=" ".join(values["instance"][-2:]),
+        ips=_parse_ips(values["address"]),
+        container_ips=_parse_ips(values["container"]) - _parse_ips(values["address"]),
+        connected_ip=min(_parse_ips(values["connection"][-2:]), default=""),
+        ips_by_name={name: _parse_ips(values[f"name:{name}"]) for name in names},
+    )
+
+
+def _parse_ips(words: list[str]) -> frozenset[str]:
+    """Return the IP addresses among these words. The kernel prints one of IPv6 as hex digits without colons."""
+    ips = set()
+    for word in words:
+        with suppress(ValueError):
+            ips.add(str(IPv6Address(bytes.fromhex(word)) if word.isalnum() else ip_address(word)))
+    return frozenset(ips)

@@ -1,6 +1,8 @@
 """One host: a shared connection, and the commands and sockets that use it."""
 
 import asyncio
+import re
+import shlex
 import time
 from asyncio import StreamReader, StreamWriter
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -15,7 +17,6 @@ from .keys import Client
 from .library import asyncssh
 from .markers import MarkedStream, Markers
 from .program import SSHProgram
-from .quoting import depends_on_login_shell, format_command
 from .session_queue import NoFreeSessionError, SessionQueue
 from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, resolve_target
 
@@ -31,6 +32,8 @@ MIN_BACKOFF_S = 1.0
 MAX_BACKOFF_S = 30.0
 MAX_UNREACHABLE_BACKOFF_S = 3.0
 """The longest pause for an unreachable host, which must be usable soon after its reboot. Refused logins wait longer."""
+SPECIAL_PATTERN_BY_SHELL = {"csh": r"[\n!]", "fish": r"\\"}
+"""What needs a backslash also between single quotes, by the end of the shell's name."""
 
 
 class HostConnection:
@@ -259,3 +262,16 @@ async def _communicate(
     # Killed by a signal: the same status as in a shell.
     result = Completed(status=status if status >= 0 else 128 - status, stdout=stdout, stderr=stderr)
     return result, any(stream.has_started for stream in streams)
+
+
+def depends_on_login_shell(argv: Sequence[str]) -> bool:
+    return any(re.search(pattern, word) for pattern in SPECIAL_PATTERN_BY_SHELL.values() for word in argv)
+
+
+def format_command(argv: Sequence[str], login_shell: str = "") -> str:
+    """Return a command as the one text that sshd gives to the login shell. csh and fish need other quoting than sh."""
+    command = shlex.join(["env", "LC_ALL=C", *argv])
+    for name, pattern in SPECIAL_PATTERN_BY_SHELL.items():
+        if login_shell.endswith(name):
+            return re.sub(pattern, r"\\\g<0>", command)
+    return command

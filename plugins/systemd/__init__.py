@@ -1,5 +1,6 @@
 """systemd: a unit as the service of a node, and its limits as the size."""
 
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -10,18 +11,17 @@ from console import api
 from console.internal_api import NamedService
 from plugins._shared.host.certificates import CertificateReader
 from plugins._shared.host.facts import ReadError
-from plugins._shared.host.node_commands import make_node_runner
+from plugins._shared.host.node_commands import CommandRunner, make_node_runner
 from plugins._shared.host.output import get_first_line
 from plugins._shared.host.own_rights import make_root_runner
 from plugins._shared.host.port_owners import make_taken_port_clue, may_stop
 from plugins._shared.host.service_processes import ServiceScope, list_pids, verify_service_process
 from plugins._shared.host.sudo import SudoCommand, escape_regex, make_sudoers_place
-from plugins._shared.host.units import JOURNAL_GROUP
+from plugins._shared.host.units import JOURNAL_GROUP, MatchingUnits
 
 from .boot import BOOT_PROPERTIES, find_boot_problem
 from .configuration_check import identify_program, prepare_test
 from .next_boot import UnitBoot
-from .renamed import find_new_name
 from .sizes import SystemdResizer
 from .start_command import read_start_command
 from .taken_ports import find_taken_port
@@ -43,6 +43,8 @@ REVERSIBLE_BOOT_STATES = ("disabled", "enabled-runtime")
 LOG_DENIED_MESSAGES = ("not seeing messages from other users", "insufficient permissions")
 """The messages of journalctl, with exit status 0, for a user who may not read the log of a unit."""
 JOURNAL_GROUP_NOTE = "Allows `logs`, and reading the logs of all services of the host."
+VERSION_PATTERN = re.compile(r"\d+(?:\.\d+)+")
+SERVICE_SUFFIX = ".service"
 
 
 class SystemdService:
@@ -321,3 +323,20 @@ def _describe_state(properties: dict[str, str]) -> str:
 
 
 PROVIDES = {"service": SystemdService, "size": SystemdResizer}
+
+
+async def find_new_name(commands: CommandRunner, unit: str) -> str:
+    """The only unit whose name differs by nothing but a version, as php8.3-fpm does from php8.2-fpm; else empty.
+
+    A number without a dot is no version: mongod2 is another member than mongod1.
+    """
+    parts = VERSION_PATTERN.split(unit.removesuffix(SERVICE_SUFFIX))
+    if len(parts) == 1 or "@" in unit:
+        return ""
+    try:
+        found = await commands.read_fact(MatchingUnits(("*".join(parts) + SERVICE_SUFFIX,), ("Id", "LoadState")))
+    except ReadError:
+        return ""
+    loaded = {each.get("Id", "").removesuffix(SERVICE_SUFFIX) for each in found if each.get("LoadState") == "loaded"}
+    names = [name for name in loaded if VERSION_PATTERN.split(name) == parts]
+    return names[0] + (SERVICE_SUFFIX if unit.endswith(SERVICE_SUFFIX) else "") if len(names) == 1 else ""

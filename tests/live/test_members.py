@@ -9,7 +9,7 @@ from console import lab as labs
 from console.base.values.outcome import Outcome
 from console.change.actions.members.member_settings import describe_special_settings
 from console.change.engine.run import Confirmation, Run
-from console.change.replacement.old_member import find_past_settings
+from console.change.replacement.guide import find_past_settings
 from console.change.values.events import EventKind
 from console.cluster.snapshot import MemberState
 from console.session import Session

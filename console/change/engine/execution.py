@@ -12,7 +12,6 @@ from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import end_priority_holds, record_maintenance_holds, record_server_fault
 from console.change.engine.interrupted import prepare_recovery
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.new_node import clear_spare_flag, save_new_node
 from console.change.engine.preflight import check_new_run
 from console.change.engine.priority_holds import begin_priority_hold
 from console.change.engine.remaining_clients import describe_remaining_clients
@@ -25,11 +24,13 @@ from console.change.planning.plan_storage import encode_plan
 from console.change.planning.registry import ACTIONS
 from console.change.sharing.content import PlanInput
 from console.change.sharing.sharing import RunTakenOver
-from console.change.values.events import join_sentences
+from console.change.values.events import EventKind, join_sentences
 from console.change.values.plan import Plan, PlanError
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.questions import ExtraReads
+from console.config.clusterfile import ClusterFileError
+from console.config.editing import save_node
 
 
 class RunMode(Enum):
@@ -168,3 +169,27 @@ def _classify_error(error: BaseException, started: bool, changed: bool) -> tuple
     if changed:
         return Outcome.UNKNOWN, join_sentences(reason, CHECK_CLUSTER_HINT)
     return (Outcome.FAILED if started else Outcome.REFUSED), f"No changes were made: {reason}"
+
+
+async def save_new_node(run: Run, cluster: LiveCluster) -> None:
+    """Write the node before the first step, so that an interrupted run can be resumed. Raises RunRefused."""
+    node = run.plan.new_node
+    if node is None or node.unwritable_file_reason:
+        return
+    edit = events.FileEdited(message=f"add {node.name} to {node.cluster_file_path}", lines=node.toml_text)
+    await cluster.journal.write(edit, target=node.name, reason=run.confirmation.reason)
+    try:
+        await asyncio.to_thread(save_node, node, spare=True)
+    except ClusterFileError as error:
+        raise RunRefused(str(error)) from None
+    await run.emit(EventKind.STEP_VERIFIED, None, f"{node.name} was added to {node.cluster_file_path}")
+
+
+async def clear_spare_flag(run: Run) -> str:
+    """Remove `spare` after the last step, so that a loss of the node is reported; return what to add to the outcome."""
+    if (node := run.plan.new_node) and not node.unwritable_file_reason:
+        try:
+            await asyncio.to_thread(save_node, node)
+        except ClusterFileError as error:
+            return f"; delete `spare = true` for {node.name} in the cluster file ({error})"
+    return ""

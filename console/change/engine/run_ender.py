@@ -9,19 +9,25 @@ from console.base.values.outcome import Outcome
 from console.change.engine.ending import Reaction, Signal, SignalKind, can_use_detour, choose_ending
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.reconcile import can_roll_back
+from console.change.engine.responsibility import can_have_caused_failure
 from console.change.engine.rollback import Rollback
 from console.change.engine.rollback_report import describe_changes, describe_recovery
 from console.change.engine.run import Run
 from console.change.engine.run_guards import RunGuards
-from console.change.engine.way_out import suggest_way_out
 from console.change.journal import events
+from console.change.operations.balancers.failover import can_hand_over_addresses
 from console.change.operations.members.handover import describe_later_hand_back
+from console.change.planning.planner import find_reversal
 from console.change.values.events import EventKind, join_sentences
+from console.change.values.plan import Plan
 from console.cluster.repair.own_faults import find_own_fault
+from console.cluster.routing.virtual_addresses import find_failover_status
+from console.cluster.snapshot import Snapshot
 
 CHECK_CLUSTER_HINT = "Check the cluster before any other change"
 RunResult = tuple[Outcome, str]
 """The outcome of a run, and its message."""
+CHECK_HINT = "`watchkeeper check` shows the cause and the next step"
 
 
 class RunEnder:
@@ -262,3 +268,22 @@ class RunEnder:
 
     def _suggest_way_out(self) -> str:
         return suggest_way_out(self._run.plan, self._guards.clients.before, self._cluster.poller.snapshot())
+
+
+def suggest_way_out(plan: Plan, before: Snapshot, now: Snapshot) -> str:
+    """Return advice on what ends the harm after this plan.
+
+    A node that has returned is not taken out again, because the others may need it all the more.
+    """
+    name = plan.target
+    host = find_failover_status(now, name)
+    if not (can_have_caused_failure(plan, before, now) or (host and host.standby_fault)):
+        return f"This change cannot be the cause. {CHECK_HINT}"
+    if now.find_balancer(name) and not plan.effect.takes_out_of_service:
+        repair = f"the previous configuration and certificate on {name}, and run `reload {name}`"
+        if host and host.held_addresses and can_hand_over_addresses(now, host):
+            return f"Run `move-address {name}` to send the clients to the standby. Or restore {repair}"
+        return f"Restore {repair}"
+    if not plan.effect.returns_to_service and (reversal := find_reversal(plan, before)):
+        return f"`{reversal}` reverses the change"
+    return CHECK_HINT

@@ -4,11 +4,11 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from console.base.values.text import join_names
 from console.change.operations.pools.persist_option import NO, PERSIST_PARAMETER
 from console.change.operations.pools.skipped_balancers import drop_pools_of_skipped_balancers
 from console.change.planning.draft import ConsoleRecords, Draft, Rule, add_remarks
 from console.change.planning.grading import grade_plan
-from console.change.planning.other_roles import suggest_node_of_same_machine
 from console.change.planning.registry import find_action
 from console.change.planning.rules import (
     bypasses,
@@ -38,6 +38,7 @@ from console.change.values.plan import Check, Plan, PlanError, PlannedHold
 from console.cluster.repair.own_faults import find_own_fault
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.machines import NOUN_BY_ROLE, list_machines, list_shared_machines
 from console.ports.protocols import Refused
 from console.watch.instances.plugin_instances import PluginInstances
 
@@ -159,3 +160,28 @@ def find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     if reversal and is_temporary and any(each.name == option for each in find_action(reversal.action).parameters):
         return replace(reversal, parameters=(*reversal.parameters, (option, NO)))
     return reversal
+
+
+def suggest_node_of_same_machine(snapshot: Snapshot, action: Action, target: str) -> str:
+    """Explain a target that names the right machine, but not the node with the role that the action needs.
+
+    The text is empty if the target is on no known machine, or if each machine has one role.
+    """
+    if not list_shared_machines(snapshot.nodes):
+        return ""
+    machine = next((m for m in list_machines(snapshot.nodes) if target == m.name or target in m.node_names), None)
+    if machine is None:
+        return ""
+    role = action.target_role
+    noun = NOUN_BY_ROLE.get(role, "node")
+    names = [node.name for node in machine.nodes if not role or role in node.roles]
+    if target in names:
+        return ""
+    if names:
+        choices = join_names((f"'{name}'" for name in names), "or")
+        return f"'{target}' is no {noun}; did you mean {choices} on the machine {machine.name}?"
+    problem = f"the machine {machine.name} has no {noun} in the cluster file"
+    if action.new_node_role:
+        suffix = "db" if role == "member" else role
+        return f"{problem}; to add one, give {machine.name}-{suffix}={machine.main_node.address}"
+    return f"{problem}; there are: {', '.join(action.list_targets(snapshot)) or 'none'}"

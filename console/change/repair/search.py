@@ -9,13 +9,15 @@ Example: db1 is stopped, and the test of its configuration finds a missing folde
 is the fix of that check, and then the start. Once the folder exists, the step is `start db1`.
 """
 
+from collections.abc import Iterator
+from functools import cache
+
 from msgspec.structs import replace
 
 from console.base.values.text import clean, inflect
 from console.change.operations.nodes.host_checks import HOST_FIX, check_inspections
 from console.change.planning.data_wait import PlanFactory
 from console.change.planning.host_checks import list_host_inspections, list_questions
-from console.change.repair.last_resorts import list_last_resorts
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.format import Runbook
 from console.change.values.plan import Check, Plan, PlanError
@@ -26,6 +28,7 @@ from console.cluster.repair.possible_steps import list_possible_steps
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.questions import Question
 from console.cluster.snapshot.repair import Repair
+from console.config.locations import BUNDLED_RUNBOOKS_DIR
 
 MAX_CHECK_TEXT_LENGTH = 600
 
@@ -157,3 +160,25 @@ def _describe_fix(check: Check, name: str) -> str:
     if not check.fix or check.fix.startswith(HOST_FIX):
         return f"correct this on {name}"
     return clean(check.fix if name in check.fix else f"{name}: {check.fix}", MAX_CHECK_TEXT_LENGTH)
+
+
+def list_last_resorts(lost: tuple[str, ...], snapshot: Snapshot) -> Iterator[tuple[Runbook, dict[str, str]]]:
+    """Yield each runbook that can give up these lost members, with the values of its parameters.
+
+    Only a person can know that a member will not return. So such a runbook is never the first step: it follows the
+    instruction to bring the member back, and only if its dry run reaches the end.
+    """
+    if not all(map(snapshot.find_member, lost)):
+        return
+    if snapshot.replica_set.primary:
+        for spare in snapshot.spare_members:
+            yield _read_bundled_runbook("replace-member"), {"failed": lost[0], "prepared": spare.name}
+        return
+    for member in snapshot.replica_set.members:
+        if member.up:
+            yield _read_bundled_runbook("recover-majority"), {"survivor": member.name}
+
+
+@cache
+def _read_bundled_runbook(name: str) -> Runbook:
+    return Runbook.read(BUNDLED_RUNBOOKS_DIR / f"{name}.toml")

@@ -3,6 +3,7 @@
 A replacement is no runbook, because the cluster file changes between its steps, and a runbook keeps one version of it.
 """
 
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from typing import Protocol
@@ -14,16 +15,20 @@ from console.base.system.waiting import wait_until
 from console.base.values.freshness import get_reason, is_not_read_yet
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names
-from console.change.actions.members.member_settings import find_present_settings
+from console.change.actions.members.member_settings import find_present_settings, restore_held_priority
 from console.change.file_update import FileUpdate
 from console.change.journal import JournalError
 from console.change.journal.record import Record
+from console.change.journal.run_state import list_past_changes
+from console.change.operations.members.operations import ForceReconfigure, Reconfigure
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.replacement import file_edits, host_work
 from console.change.replacement.host_work import HostWork
 from console.change.replacement.machines import Replacement, require_all_roles
-from console.change.replacement.old_member import find_past_settings
 from console.change.replacement.steps import ReplacementStep, Task, list_steps
 from console.cluster.findings.unfinished_runs import RECOVERY_ADVICE, has_unfinished_run
+from console.cluster.identity.nodes import NodeIndex
+from console.cluster.layout import Layout
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
 from console.cluster.views import MemberConfig
 from console.config.clusterfile import ClusterFile
@@ -214,3 +219,26 @@ def _is_complete(replacement: Replacement, snapshot: Snapshot) -> bool:
     new_nodes = map(snapshot.find_node, replacement.new_nodes)
     has_old_nodes = any(map(snapshot.find_node, replacement.old_nodes))
     return not has_old_nodes and all(node and not node.is_spare for node in new_nodes)
+
+
+def find_past_settings(records: Iterable[Record], snapshot: Snapshot, layout: Layout, name: str) -> MemberConfig | None:
+    """Return the settings that a member had at its removal; None if this journal does not have that removal.
+
+    A lost member leaves before its successor joins. Its settings are then only in the stored plan that has removed it.
+    """
+    members = NodeIndex(layout.role("member"))
+    own = (record for record in records if record.may_belong_to(snapshot.cluster) and not record.corruption_reason)
+    for run in (run for run in list_past_changes(own) if run.has_sent_changes):
+        for config in _list_removed_members(run.stored_plan):
+            node = members.find_by_address(config.address)
+            if (node and node.name == name) or (run.action, run.target) == ("remove-member", name):
+                return restore_held_priority(snapshot, config)
+    return None
+
+
+def _list_removed_members(stored_plan: object) -> Iterator[MemberConfig]:
+    with suppress(PlanDecodeError):
+        for step in decode_plan(stored_plan).steps:
+            if isinstance(step.op, Reconfigure | ForceReconfigure):
+                kept = {config.address for config in step.op.after}
+                yield from (config for config in step.op.before if config.address not in kept)

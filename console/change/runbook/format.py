@@ -1,5 +1,6 @@
 """A runbook: reads and validates its file, and resolves the values of its parameters."""
 
+import re
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
@@ -33,9 +34,15 @@ from console.change.runbook.conditions import (
 )
 from console.change.runbook.error import RunbookError
 from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
-from console.change.runbook.tables import PLACEHOLDER_PATTERN, RunbookTable, StageTable, fill_placeholders, walk_stages
+from console.change.runbook.tables import (
+    PLACEHOLDER_PATTERN,
+    HeaderValue,
+    RunbookTable,
+    StageTable,
+    fill_placeholders,
+    walk_stages,
+)
 from console.change.runbook.toml_lines import describe_path, find_line
-from console.change.runbook.url_headers import check_header
 from console.change.runbook.validation import validate_runbook
 from console.change.values.action import Action, ParameterValue
 from console.change.values.plan import PlanError
@@ -45,6 +52,8 @@ from console.cluster.snapshot.questions import Question
 
 MAX_FILE_BYTES = 32 * 1024
 """The largest runbook, which must fit into a journal record: one that was cut could not be resumed."""
+HEADER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][\w.-]*", re.ASCII)
+SECRET_EXAMPLE = '{ file = "~/secrets/key" }'
 
 
 class Runbook:
@@ -309,3 +318,30 @@ def _add_descriptions(table: RunbookTable, sections: Iterable[TextSection]) -> d
         stage.says = section.text
         lines[f"{at}.says"] = section.line
     return lines
+
+
+def check_header(name: str, value: HeaderValue, values: Mapping[str, ParameterValue]) -> None:
+    """Check that a header has a valid name, and a text without a secret or a reference.
+
+    The journal stores the text of a runbook, so a secret may only be a reference there. Raises ValueError with the fix.
+    """
+    if not HEADER_NAME_PATTERN.fullmatch(name):
+        raise ValueError(f"{name!r} is no name of a header")
+    if isinstance(value, str):
+        _check_header_text(name, fill_placeholders(value, values))
+    elif list(value) not in (["file"], ["env"], ["keyring"]):
+        raise ValueError(
+            f'expected a text for {name}, or one of {SECRET_EXAMPLE}, {{ env = "…" }}, {{ keyring = "…" }}'
+        )
+    elif not value.get("file", "/").startswith(("/", "~")):
+        raise ValueError(f"the file for {name} needs an absolute path, or one that begins with ~")
+
+
+def _check_header_text(name: str, text: str) -> None:
+    if not (text.isascii() and text.isprintable()):
+        raise ValueError(f"the value of {name} may have only printable ASCII characters")
+    try:
+        check_no_secret(f"{name}: {text}")
+    except ValueError:
+        problem = f"{name} seems to have a secret, which the journal would store"
+        raise ValueError(f"{problem}. Write {SECRET_EXAMPLE} as its value") from None

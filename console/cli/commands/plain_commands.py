@@ -3,6 +3,7 @@
 import shlex
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
@@ -11,10 +12,10 @@ import msgspec
 
 import console
 from console.base.system.error import OperatorError
-from console.base.values.duration import format_rounded_duration
+from console.base.values.duration import format_duration, format_rounded_duration
 from console.base.values.immutable import Immutable
 from console.base.values.text import clean, format_name_suggestion
-from console.base.values.times import format_time_of_day
+from console.base.values.times import format_time, format_time_of_day
 from console.change.journal import JournalError, read_recent_changes
 from console.change.journal.record import format_user_at_host
 from console.change.planning.registry import ACTIONS
@@ -25,14 +26,13 @@ from console.cli.commands.topology import print_topology
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo
 from console.cli.common.password_prompt import read_password
-from console.cli.common.settings import UsageError
-from console.cli.output.charts import print_charts
+from console.cli.common.settings import DurationRange, UsageError
 from console.cli.output.plan_text import print_post_change_report
 from console.cli.output.tables import print_findings, print_labelled_values, print_sections, print_tier
 from console.cluster.events.grouping import MAX_EVENTS
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.history.samples import Sample
-from console.cluster.history.series import NODE_LABEL_BY_TIER, make_node_series
+from console.cluster.history.series import NODE_LABEL_BY_TIER, make_cluster_series, make_node_series
 from console.cluster.snapshot import Snapshot
 from console.config.node_names import complete_node_name
 from console.presentation.nodes import list_components, present_node
@@ -44,6 +44,7 @@ from console.watch.instances.typed_secrets import list_questions
 
 EXCLUDED_COMMANDS = frozenset({"demo", "record", "serve"})
 """Commands that open another console."""
+MAX_CHART_SPAN_S = 7 * 86400
 
 
 class PromptContext(msgspec.Struct):
@@ -323,3 +324,20 @@ def print_lines(lines: Iterable[str]) -> None:
 
 def format_event(event: TimelineEntry) -> str:
     return f"{format_time_of_day(event.at)} {event.subject}: {event.message}"
+
+
+def print_charts(archive: Archive, period: str, name: str) -> None:
+    """The range of each chart of a node, or of the whole cluster. Raises RecordingError or click.BadParameter."""
+    now = datetime.now(UTC)
+    span_s = DurationRange(MAX_CHART_SPAN_S).convert(period, None, None)
+    samples = archive.recording.read_samples(now - timedelta(seconds=span_s), now)
+    of_node = (series for tier in NODE_LABEL_BY_TIER for series in make_node_series(samples, tier, name))
+    charts = [series for series in (of_node if name else make_cluster_series(samples)) if series.known_values]
+    if not charts:
+        echo(f"no values of {name or archive.cluster} were recorded in the last {format_duration(span_s)}")
+        return
+    echo(f"{name or archive.cluster} since {format_time(datetime.fromtimestamp(samples[0].at_s, UTC), now=now)}")
+    for series in charts:
+        highest, at_s = max((value, at_s) for at_s, value in series.points if value is not None)
+        values = f"{min(series.known_values):.1f} to {highest:.1f} {series.unit}".rstrip()
+        echo(f"  {series.title}: {values}, highest near {format_time(datetime.fromtimestamp(at_s, UTC), now=now)}")

@@ -3,11 +3,12 @@
 import asyncio
 import gc
 import signal
+from collections.abc import Callable
 from contextlib import AsyncExitStack, aclosing, suppress
+from contextvars import Context
 
 import click
 
-from console.base.system.coarse_loop import CoarseEventLoop
 from console.base.system.event_loop import run_in_new_loop
 from console.base.values.address import split
 from console.cli.common.echo import echo, ignore_output_errors
@@ -35,6 +36,7 @@ HOST_POLL_INTERVAL_FACTOR = 2
 
 A failure still causes a read of the service at once.
 """
+TIMER_RESOLUTION_S = 0.25
 
 
 @click.command()
@@ -145,3 +147,21 @@ async def _log_problems(recorder: Recorder, reloader: FileReloader) -> None:
 def _log(message: str) -> None:
     with ignore_output_errors():
         echo(message, err=True)
+
+
+class CoarseEventLoop(asyncio.SelectorEventLoop):
+    """An event loop that fires its longer timers together, up to TIMER_RESOLUTION_S late.
+
+    Waking up costs more than the work of most timers.
+    """
+
+    def call_at[*CallbackArgs](
+        self,
+        when: float,
+        callback: Callable[[*CallbackArgs], object],
+        *args: *CallbackArgs,
+        context: Context | None = None,
+    ) -> asyncio.TimerHandle:
+        if when - self.time() > TIMER_RESOLUTION_S:
+            when += -when % TIMER_RESOLUTION_S
+        return super().call_at(when, callback, *args, context=context)

@@ -1,9 +1,9 @@
 """Every port of one cluster, made from its file."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import cache, partial
-from typing import Any, Self
+from typing import Any, Protocol, Self
 from urllib.parse import urlsplit
 
 from msgspec import field
@@ -22,7 +22,7 @@ from console.ports.file_edits import announce_after_edit
 from console.ports.flags import KeepsFlags
 from console.ports.host_preparation import HostFiles, OpensFiles
 from console.ports.interface import add_result_type_check
-from console.ports.plugins import Context, PluginError
+from console.ports.plugins import Context, PluginError, PluginLoader, find_bundled_dir
 from console.ports.protocols import (
     BalancerPort,
     Closes,
@@ -47,8 +47,6 @@ from console.ports.protocols import (
 from console.ports.protocols.commands import CommandPort
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 from console.ports.sudo_passwords import get_sudo_passwords
-from console.watch.instances.command_port import make_command_port
-from console.watch.instances.log_reader import LogReader, make_log_reader
 from console.watch.instances.prober import Prober
 from console.watch.instances.service_group import ServiceGroup
 from console.watch.instances.url_check import resolve_url
@@ -56,6 +54,27 @@ from console.watch.instances.url_check import resolve_url
 CLOSE_TIMEOUT_S = 10.0
 """How long the plugins get to close. No bundled one needs more, even if its servers do not answer."""
 URL_DEADLINE_S = 5.0
+
+
+def make_command_port(context: Context | None = None, *, is_lab: bool = False) -> CommandPort:
+    """Load the bundled plugin that runs commands. Without a context, it knows only the console's machine."""
+    provider = PluginLoader((find_bundled_dir("plugins"),)).load("_commands", "commands")
+    port: CommandPort = provider(context or Context(name="commands"), is_lab=is_lab)
+    return port
+
+
+class LogReader(ReadsLogs, Protocol):
+    """Reads the logs of all nodes."""
+
+    async def list_log_permissions(self, request: LogRequest) -> Sequence[Permission]:
+        """Return what is needed to read the logs of a node. Never raises."""
+
+
+def make_log_reader(context: Context | None = None, application_directory: str = "") -> LogReader:
+    """Load the bundled reader of logs. Without a context, it reads only what the plugins of a node return."""
+    provider = PluginLoader((find_bundled_dir("plugins"),)).load("_logs", "logs")
+    reader: LogReader = provider(context or Context(name="logs"), application_directory)
+    return reader
 
 
 class PluginFactory:

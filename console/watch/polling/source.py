@@ -15,6 +15,7 @@ from console.base.values.freshness import MAX_OBSERVATION_AGE_S, MAX_SPARE_MEMBE
 from console.base.values.reason import Reason, describe_timeout
 from console.cluster.availability.meter import MIN_REQUESTS_PER_WINDOW
 from console.cluster.availability.requests import has_too_few_answers
+from console.cluster.identity.shared_machines import make_instance_id
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import get_source_key, is_unanswered
 from console.cluster.snapshot import Fault, Health, ServiceState, SpareMember, SuccessState
@@ -35,10 +36,18 @@ from console.cluster.views import (
 from console.config.clusterfile import WatchTable
 from console.ports.capabilities import mark_unsupported_backends, supports
 from console.ports.interface import ResultTypeError
-from console.ports.protocols import FindsOldData, HealthCheck, KeepsLease, LooksAtConfiguration, LooksAtSpares
+from console.ports.protocols import (
+    FindsOldData,
+    HealthCheck,
+    HostFacts,
+    IdentifiesMachines,
+    KeepsLease,
+    LooksAtConfiguration,
+    LooksAtSpares,
+    Shells,
+)
 from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.instances.prober import Prober
-from console.watch.polling.hosts import HostReader
 from console.watch.polling.pace import AdaptiveInterval, compute_fresh_interval_s
 from console.watch.polling.starvation import StallDetector
 
@@ -360,3 +369,32 @@ async def _read_old_data(plugin: FindsOldData) -> OldDataView:
 
 def _make_slow_pace(interval_s: float) -> AdaptiveInterval:
     return AdaptiveInterval(interval_s, interval_s * BACKGROUND_BACKOFF_FACTOR)
+
+
+class HostReader:
+    """Reads the facts of one host, and the identity of its running system.
+
+    The identity is read again only after a reboot or a failed read, because that is a further command.
+    """
+
+    def __init__(self, facts: HostFacts, shells: Shells, node: str, address: str, shell_name: str) -> None:
+        self._facts = facts
+        self._shells = shells
+        self._node = node
+        self._address = address
+        self._shell_name = shell_name
+        self._boot_id = ""
+        self._instance_id = ""
+
+    async def read(self) -> HostView:
+        view = await self._facts.look(self._node, self._shells.on(self._shell_name))
+        if not supports(self._shells, IdentifiesMachines):
+            return view
+        if not view.boot_id or view.boot_id != self._boot_id:
+            self._boot_id = view.boot_id
+            self._instance_id = ""
+        if view.health is Health.UP and not self._instance_id:
+            with suppress(Exception):  # a plugin may raise anything; that must not hide the rest of the view
+                machine = await self._shells.read_machine(self._shell_name, ())
+                self._instance_id = make_instance_id(machine, self._address)
+        return replace(view, instance_id=self._instance_id or view.instance_id)

@@ -6,7 +6,7 @@ Their number is fixed, because the operator's role cannot delete them: a new one
 import asyncio
 import os
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import Literal
@@ -23,7 +23,6 @@ from console.cluster.findings.unfinished_runs import UnfinishedChange
 from console.cluster.snapshot import Hold, PoolChanges
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.protocols import Refused, SharedDocument, SharedDocumentStore, Unclear
-from console.watch.team.pool_changes import find_pool_changes
 from console.watch.team.summaries import (
     ClusterFileSummary,
     DocumentSummary,
@@ -53,6 +52,9 @@ A write is visible only after a majority has it.
 
 DocumentWriter = Callable[[SharedDocument], Awaitable[bool]]
 """A function that takes the place of `write_document`. After False, the document may be stored all the same."""
+MEMBERSHIP_ACTIONS = ("add-server", "remove-server")
+WEIGHT_ACTION = "set-weight"
+OUTCOMES_WITHOUT_EFFECT = (Outcome.REFUSED, Outcome.FAILED, Outcome.ROLLED_BACK)
 
 
 class BoardEntry(Immutable):
@@ -317,3 +319,28 @@ def _make_entry(document: SharedDocument) -> BoardEntry:
     except ValueError as error:
         summary = error
     return BoardEntry(document.key, document.revision, time.monotonic() - document.age_s, summary)
+
+
+def find_pool_changes(runs: Iterable[SharedRun]) -> PoolChanges:
+    """Return the servers that these runs have added, removed or given a weight.
+
+    The newest addition or removal of each server decides, once it is done. `ready` accepts a removed one again.
+    """
+    effect_by_server: dict[str, str] = {}
+    reweighted = set()
+    changes = (change for run in runs for change in run.all_changes)
+    for change in sorted(changes, key=lambda change: change.started_at_s):
+        is_done = change.outcome == Outcome.DONE
+        if change.action in MEMBERSHIP_ACTIONS and change.outcome not in OUTCOMES_WITHOUT_EFFECT:
+            effect_by_server[change.target] = change.effect if is_done else ""
+        elif is_done and change.effect == Effect.READY and effect_by_server.get(change.target) == Effect.REMOVE:
+            del effect_by_server[change.target]
+        elif is_done and change.action == WEIGHT_ACTION:
+            reweighted.add(change.target)
+
+    def list_servers(effect: Effect) -> tuple[str, ...]:
+        return tuple(sorted(server for server, newest in effect_by_server.items() if newest == effect))
+
+    return PoolChanges(
+        added=list_servers(Effect.ADD), removed=list_servers(Effect.REMOVE), reweighted=tuple(sorted(reweighted))
+    )

@@ -7,16 +7,21 @@ Example: nginx serves /srv/passwork/releases/7.1.0/public. The folder is /srv/pa
 """
 
 import glob
+import re
 from collections.abc import Iterable, Sequence
-from posixpath import basename, dirname, join
+from contextlib import suppress
+from posixpath import basename, dirname, join, normpath
 
 from msgspec.structs import replace
 
 from console import api
+from plugins._shared.host.facts import ReadError
+from plugins._shared.host.loaded_files import search_files
+from plugins._shared.host.node_commands import CommandRunner
+from plugins._shared.host.programs import APACHE, NGINX
 from plugins._shared.host.scripts import load_script
-from plugins._shared.host.services import Service, read_command_stdout
-
-from .web_roots import list_web_roots
+from plugins._shared.host.services import DEADLINE_S, Service, read_command_stdout
+from plugins.systemd.configuration_check import prepare_test
 
 FIND_PASSWORK_SCRIPT = load_script(__file__, "passwork.sh")
 USUAL_FOLDERS = ("/var/www", "/opt", "/srv")
@@ -24,6 +29,9 @@ SEARCH_LEVELS = ("", "/*", "/*/*")
 """Globs for each depth of the search. The connection string is searched as deep, so its config.env is found too."""
 SEARCH_TIMEOUT = ("timeout", "-s", "KILL", "5")
 """The command that ends a search, because a network file system may hang."""
+ROOT_LINE_PATTERN = r"(^|[{};])\s*(Document)?root\s"
+"""The lines that grep selects. Other lines may have secrets, and stay on the host."""
+ROOT_PATTERN = re.compile(r"""(?:^|[{};])\s*(?:Document)?root\s+(?:"(/[^"]*)"|'(/[^']*)'|(/[^\s;]*))""", re.IGNORECASE)
 
 
 class Installation(api.Immutable):
@@ -98,3 +106,26 @@ async def _search(shell: api.Shell, patterns: Iterable[str]) -> list[Installatio
     output = await read_command_stdout(shell, *SEARCH_TIMEOUT, "sh", "-c", FIND_PASSWORK_SCRIPT, "sh", *arguments)
     rows = (line.split("\t") for line in output.splitlines())
     return [Installation(*row) for row in rows if len(row) == len(Installation.__struct_fields__)]
+
+
+async def list_web_roots(shell: api.Shell, services: Sequence[Service]) -> list[str]:
+    """Return the document roots of the units that run nginx or Apache.
+
+    Only the files that a unit loads are read, because a disabled site may name an old installation.
+    """
+    commands = CommandRunner(shell, DEADLINE_S)
+    roots: list[str] = []
+    for service in filter(_is_web_server_unit, services):
+        with suppress(ReadError):  # the usual folders remain
+            if test := await prepare_test(commands, service.name):
+                roots += _parse_roots(await search_files(commands, await test.list_files(), ROOT_LINE_PATTERN))
+    return list(dict.fromkeys(roots))
+
+
+def _is_web_server_unit(service: Service) -> bool:
+    return service.plugin == "systemd" and any(program.is_run_by(service.program) for program in (NGINX, APACHE))
+
+
+def _parse_roots(text: str) -> list[str]:
+    settings = (line.partition("#")[0] for line in text.splitlines())
+    return [normpath("".join(path)) for line in settings for path in ROOT_PATTERN.findall(line)]

@@ -12,7 +12,6 @@ from plugins._shared.host.programs import list_programs
 from plugins._shared.host.scripts import load_script
 from plugins.linux.clues.scope import UNIT_FOLDERS, list_unit_patterns
 
-from .kernels import choose_next_kernel
 from .mounts import MountTables, judge_boot_devices, judge_mounts
 
 DEADLINE_S = 10.0
@@ -33,6 +32,13 @@ VOLATILE_FOLDERS = ("/run/", "/var/run/", "/dev/std", "/dev/fd/", "/proc/")
 """The folders whose files come and go with the processes."""
 STATE_FOLDER_PATTERN = re.compile(r"/(cache|logs?|run|spool|tmp|var/lib/(apache2|haproxy|mongo\w*|nginx|php))(/|$)")
 """The folders for the state of programs. They are closed on many hosts, and no test reads what is in them."""
+FLAVOUR_PATTERN = re.compile(r"(-[a-z]\w*)+$")
+"""The flavour in a name such as `6.12.48+deb13-cloud-amd64`. It is no part of the version of the package."""
+FAMILY_PATTERN = re.compile(r"(?<=\d)uek\b|\+(debug|rt|64k)\b|\.rt(?=\d)")
+"""The family in the name of a kernel.
+
+On RHEL and Oracle Linux, only an update of the default one changes what boots.
+"""
 
 
 class LinuxBoot:
@@ -95,3 +101,19 @@ class LinuxBoot:
         absolute = (path for path in ("/", *paths) if path.startswith("/") and "\n" not in path)
         single = "\n".join(glob.escape(path) for path in absolute if not path.startswith(VOLATILE_FOLDERS))
         return trees, single
+
+
+def choose_next_kernel(running: str, installed: Sequence[str]) -> str:
+    """Return the kernel that a reboot starts, or an empty text if none is installed.
+
+    Of two flavours with the same version, it is the one that runs.
+    """
+    family = [name for name in installed if FAMILY_PATTERN.findall(name) == FAMILY_PATTERN.findall(running)]
+    return max(family or installed, key=lambda name: (rank_kernel(name), name == running), default="")
+
+
+def rank_kernel(name: str) -> list[list[tuple[int, str]]]:
+    """A key for sorting. A number is newer than letters, so `553.16.1.el8_10` follows `553.el8_10`."""
+    parts = FLAVOUR_PATTERN.sub("", name).split("-")
+    segments = (re.findall(r"\d+|[A-Za-z]+", part) for part in parts)
+    return [[(int(word), "") if word.isdigit() else (-1, word) for word in words] for words in segments]

@@ -13,7 +13,7 @@ import pytest
 from console.api import Admin, ProbeFailure, ProbeReply, describe_timeout
 from console.base.system.tasks import TaskOwner
 from console.base.values.outcome import Outcome
-from console.change.engine.way_out import suggest_way_out
+from console.change.engine.run_ender import suggest_way_out
 from console.presentation.card import present_card
 from console.session import Session
 from plugins.memory import MemoryProbe, MemoryService

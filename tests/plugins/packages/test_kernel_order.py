@@ -6,7 +6,7 @@ from itertools import combinations
 
 import pytest
 
-from plugins.linux.reboot.kernels import choose_next_kernel
+from plugins.linux.reboot import choose_next_kernel
 
 RPM_KERNELS = {
     "RHEL 8": ("4.18.0-553.el8_10", "4.18.0-553.5.1.el8_10", "4.18.0-553.16.1.el8_10", "4.18.0-513.24.1.el8_9"),

@@ -19,7 +19,7 @@ from plugins._shared.host.textfile import TextFile
 from plugins.linux.clues import read_host_clues
 from plugins.linux.database_access.reader import read_access
 from plugins.linux.metrics import HostMetrics
-from plugins.ssh.machine import read_machine
+from plugins.ssh import read_machine
 from tests.plugins.ssh.test_reads import PrintedNumber, open_host
 from tests.plugins.support.log_reading import make_context
 from tests.plugins.support.ssh_server import Network

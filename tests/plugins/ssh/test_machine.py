@@ -7,10 +7,10 @@ import pytest
 
 from console.api import Context, ShellError
 from console.cluster.identity.shared_machines import MachineTracker
-from console.watch.polling.hosts import HostReader
+from console.watch.polling.source import HostReader
 from plugins._shared.host.local import LocalShell
 from plugins.linux import Linux
-from plugins.ssh.machine import read_machine
+from plugins.ssh import read_machine
 from tests.cluster.test_shared_machines import make_layout
 from tests.plugins.support.ssh_daemon import sshd
 from tests.plugins.support.ssh_server import Network

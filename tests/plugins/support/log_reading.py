@@ -8,8 +8,7 @@ from typing import Any
 
 from console.api import Completed, Context, LogExcerpt, NodeLine, Permission, Shell, Use
 from console.watch.inspection.node_logs import read_node_logs
-from console.watch.instances.log_reader import make_log_reader
-from console.watch.instances.plugin_instances import PluginInstances
+from console.watch.instances.plugin_instances import PluginInstances, make_log_reader
 from plugins._shared.host.local import LocalShell
 
 

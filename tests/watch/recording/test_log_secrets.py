@@ -14,7 +14,7 @@ from console.cli.output import tables
 from console.cli.root import root
 from console.cluster.incidents.incident import Incident
 from console.session import Session
-from console.watch.instances.log_reader import make_log_reader
+from console.watch.instances.plugin_instances import make_log_reader
 from console.watch.recording.database import Table
 from console.watch.recording.notifications import IncidentNotifier, make_receiver
 from console.watch.recording.reader import Recording

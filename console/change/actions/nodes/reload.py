@@ -7,16 +7,25 @@ from msgspec.structs import replace
 from console.base.values.caveat import Caveat, CaveatCode
 from console.base.values.text import join_names
 from console.change.actions.balancers import handover
-from console.change.actions.balancers.detour import add_detour
 from console.change.actions.nodes.checks import check_service
 from console.change.actions.nodes.service import find_node
 from console.change.actions.pools.checks import check_health
 from console.change.actions.pools.persist import make_write_step
-from console.change.operations.balancers.checks import check_balancer_writable, check_handover, find_balancer
-from console.change.operations.balancers.failover import can_hand_over_addresses
-from console.change.operations.balancers.operations import ReloadBalancer, RestorePools, get_worker_id
+from console.change.operations.balancers.checks import (
+    check_balancer_writable,
+    check_handover,
+    find_balancer,
+    list_successor_balancers,
+)
+from console.change.operations.balancers.failover import can_hand_over_addresses, explain_missing_detour
+from console.change.operations.balancers.operations import (
+    ReloadBalancer,
+    RestorePools,
+    StartOrStopFailoverService,
+    get_worker_id,
+)
 from console.change.operations.balancers.pool_state import list_disabled_servers, make_balancer_view
-from console.change.operations.balancers.proofs import BalancerReloaded
+from console.change.operations.balancers.proofs import BalancerReloaded, FailoverServiceInState
 from console.change.operations.balancers.reload_checks import (
     check_configuration,
     check_loaded_changes,
@@ -26,8 +35,9 @@ from console.change.operations.balancers.reload_checks import (
 from console.change.operations.pools.configuration_operations import LineEdit
 from console.change.operations.pools.operations import BackendServer
 from console.change.values.action import Action, ParameterValue
-from console.change.values.plan import Check, Plan, PlanError, Step
+from console.change.values.plan import Check, Detour, Plan, PlanError, PlannedHold, Step
 from console.cluster.fault_tolerance.impact import RiskKind
+from console.cluster.findings.unrepaired_servers import REQUESTS_FAULT
 from console.cluster.routing.balancer_clients import list_other_holders, may_get_clients
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Admin, Health, ServiceState, Snapshot
@@ -200,3 +210,25 @@ ACTION = Action(
     check_resume=_check_resume,
     list_targets=_list_targets,
 )
+
+
+def add_detour(snapshot: Snapshot, plan: Plan, name: str) -> Plan:
+    """Return the plan with a detour to the standby, if this load balancer is reloaded while it has the clients."""
+    own = find_balancer(snapshot, name).failover
+    moves_first = any(step.op.moves_virtual_address for step in plan.steps)
+    if own is None or moves_first or explain_missing_detour(snapshot, name):
+        return plan
+    move = f"move {join_names(own.held_addresses)} to {join_names(list_successor_balancers(snapshot, name), 'or')}"
+    commands = f"`reload {name}` and `start {name}`"
+    detour = Detour(
+        step=Step(
+            description=f"{move} by stopping {own.title}",
+            op=StartOrStopFailoverService(name, "stop"),
+            proof=FailoverServiceInState(name, is_failover_running=False),
+        ),
+        hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True, fault=REQUESTS_FAULT),
+        repair=f"Restore the previous configuration and certificate on {name}, then run {commands}",
+    )
+    note = f"if clients fail, {detour.step.description}"
+    steps = (replace(step, undo_note=note) if step.op.reloaded_service else step for step in plan.steps)
+    return replace(plan, steps=tuple(steps), detour=detour)

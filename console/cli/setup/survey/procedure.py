@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 
 import click
+import msgspec
 
 from console.base.secrets import Secret
 from console.cli.common.blocking import run_blocking
@@ -18,7 +19,6 @@ from console.cli.setup.options import check_url, make_file_reference, parse_fail
 from console.cli.setup.output_files import get_ca_path, get_default_path
 from console.cli.setup.survey import settings
 from console.cli.setup.survey.acceptance import ask_for_acceptance
-from console.cli.setup.survey.access_logs import add_access_log
 from console.cli.setup.survey.balancers import BalancerSearch
 from console.cli.setup.survey.forwarding import offer_relay
 from console.cli.setup.survey.members import MEMBER_QUESTION, MemberSearch
@@ -28,6 +28,7 @@ from console.cli.setup.survey.start import set_members
 from console.cli.setup.survey.summary import print_summary
 from console.cli.setup.survey.unmanaged import add_flag_settings, find_named_servers
 from console.config.init_template import BalancerHost, InitTemplate
+from console.ports.protocols.written import Inventory
 from console.ports.sudo_passwords import SudoPasswords
 
 CORRECTIONS = ("balancers", "backends", "members", "login", "name", "probes", "token", "domains", "quit")
@@ -174,3 +175,23 @@ def _propose_name(site: Site, template: InitTemplate) -> str:
     """
     names = (*(found.health_plugin for found in site.inventories.values()), *template.servers_by_backend)
     return next((name for name in names if re.fullmatch(r"[A-Za-z][\w-]{0,39}", name) and name != "lab"), "cluster")
+
+
+async def add_access_log(site: Site, template: InitTemplate) -> InitTemplate:
+    """The template with `access_log`, if every server has a machine of its own, and the same log there."""
+    if not any(config.needs_access_logs for _, _, config in template.balancers):
+        return template
+    hosts = site.list_hosts("app")
+    paths = set()
+    for host in hosts:
+        inventory = site.inventories.get(host.name, Inventory())
+        paths.add(await site.read(host, partial(site.reader.find_access_log, inventory=inventory), ""))
+    if len(paths) != 1 or "" in paths or len({host.destination for host in hosts}) < len(template.servers):
+        site.notes.append("Clients are not measured until `access_log` in [[balancers]] names the log of the servers")
+        return template
+    setting = {"access_log": paths.pop()}
+    balancers = []
+    for name, plugin, config in template.balancers:
+        settings = {**config.settings, **setting} if config.needs_access_logs else config.settings
+        balancers.append((name, plugin, msgspec.structs.replace(config, settings=settings)))
+    return replace(template, balancers=balancers)

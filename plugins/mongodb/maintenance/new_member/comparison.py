@@ -1,5 +1,6 @@
 """Reads how the next start of a new mongod would differ from what its replica set needs."""
 
+import posixpath
 import secrets
 import shlex
 from collections.abc import Sequence
@@ -19,14 +20,22 @@ from plugins.mongodb.maintenance.next_start.file_rules import get_key_digests, l
 from plugins.mongodb.maintenance.next_start.files import FileKind, FileReader, NamedFile, list_named_files
 from plugins.mongodb.maintenance.next_start.membership import Membership, list_rejoin_defects
 from plugins.mongodb.maintenance.next_start.output import describe_error, is_rejected, read_version, run_output_config
-from plugins.mongodb.maintenance.next_start.settings import BIND_IP, Settings, parse_printed_settings
+from plugins.mongodb.maintenance.next_start.settings import (
+    BIND_IP,
+    DATA_PATH,
+    SET_NAME,
+    Settings,
+    parse_printed_settings,
+)
 from plugins.mongodb.maintenance.next_start.unit import MongodUnit
+from plugins.mongodb.maintenance.stored_databases import list_databases_in
 
 from .instructions import InstructionWriter, try_edits
-from .other_use import find_other_use
 from .peer_settings import describe_deviations, select_shared_settings
 from .settings import adopt_settings
 from .sizes import Sizes, describe_missing_sizes, select_missing_sizes
+
+FIRST_DATA_FILE = "WiredTiger.wt"
 
 
 async def compare_with_members(
@@ -129,3 +138,25 @@ def _list_rejections(
         return [f"{file.label} does not have the key of the members"]
     authorities = [other for other in files if other.kind is FileKind.AUTHORITY]
     return list(list_trust_defects([file, *authorities], settings, membership.address))
+
+
+async def find_other_use(
+    host: MemberHost, unit: MongodUnit, written: Settings, files: Sequence[NamedFile], set_name: str
+) -> str:
+    """Return a sign that the mongod has another use, or an empty text. `files` are those that its settings name.
+
+    Only a person should restart such a mongod. It may listen only on its own host, or be stopped. So its files decide,
+    and what cannot be read counts as a use.
+    """
+    if written.get(SET_NAME, set_name) != set_name:
+        return f"it is configured for the replica set {written[SET_NAME]}"
+    if unit.may_change_any_file:
+        return f"{unit.name} runs a script first, or gives mongod other files than those of the host"
+    path = posixpath.join(unit.directory, written[DATA_PATH])
+    if any(file.is_missing and file.path == posixpath.join(path, FIRST_DATA_FILE) for file in files):
+        return ""
+    try:
+        databases = await list_databases_in(host, path, must_be_in_use=False)
+    except (api.Refused, *api.MALFORMED) as problem:
+        return f"its databases cannot be listed: {problem}"
+    return f"it has data: {api.join_names(name for name, _ in databases)}" if databases else ""

@@ -12,14 +12,37 @@ from console import api
 from plugins._shared.mongod_config import compose_config, find_ini_line, parse_ini, parse_nodes
 from plugins.mongodb.maintenance.config_text import append_line, find_lines, parse_settings, remove_setting, set_value
 
-from .old_format import OLD_NAME_BY_SETTING, PARAMETER_PREFIX, format_old_value
-
 Changes = Mapping[str, str | None]
 """The new value of each setting; None removes it."""
 
 PLAIN_VALUE_PATTERN = re.compile(r"[\w/][\w/.,-]*", re.ASCII)
 SSL_NAME_BY_TLS_NAME = {"certificateKeyFile": "PEMKeyFile", "certificateKeyFilePassword": "PEMKeyPassword"}
 """The settings that have another name in `net.ssl`. mongod still reads that, and prints it as `net.tls`."""
+PARAMETER_PREFIX = "setParameter."
+TLS_SETTINGS = (
+    *("mode", "certificateKeyFile", "CAFile", "CRLFile", "clusterFile", "clusterCAFile", "disabledProtocols"),
+    *("allowConnectionsWithoutCertificates", "allowInvalidCertificates", "allowInvalidHostnames"),
+)
+OLD_NAME_BY_SETTING = {
+    "net.bindIp": "bind_ip",
+    "net.compression.compressors": "networkMessageCompressors",
+    "net.maxIncomingConnections": "maxConns",
+    "net.port": "port",
+    **{f"net.tls.{name}": f"tls{name[0].upper()}{name[1:]}" for name in TLS_SETTINGS},
+    "operationProfiling.slowOpSampleRate": "slowOpSampleRate",
+    "operationProfiling.slowOpThresholdMs": "slowms",
+    "replication.oplogSizeMB": "oplogSize",
+    "replication.replSetName": "replSet",
+    "security.authorization": "auth",
+    "security.clusterAuthMode": "clusterAuthMode",
+    "security.keyFile": "keyFile",
+    "security.transitionToAuth": "transitionToAuth",
+    "storage.oplogMinRetentionHours": "oplogMinRetentionHours",
+    "storage.wiredTiger.collectionConfig.blockCompressor": "wiredTigerCollectionBlockCompressor",
+    "storage.wiredTiger.engineConfig.cacheSizeGB": "wiredTigerCacheSizeGB",
+    "storage.wiredTiger.engineConfig.journalCompressor": "wiredTigerJournalCompressor",
+}
+"""The names of settings in a mongod.conf of the old format, `name = value`. They are those of the command line."""
 
 
 def plan_edits(text: str, changes: Changes) -> list[tuple[str, str]]:
@@ -116,3 +139,9 @@ def _edit_old_format(text: str, name: str, value: str | None) -> Iterator[str]:
         yield "\n".join(lines)
     if value is not None and not is_set:
         yield append_line("\n".join(lines), f"{option} = {prefix}{format_old_value(name, value)}")
+
+
+def format_old_value(name: str, value: str) -> str:
+    if name == "security.authorization":
+        return "true" if value == "enabled" else "false"
+    return value
