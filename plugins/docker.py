@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 
 from console.api import Clue, Size
+from plugins._server_certificates.containers import WebContainerService
 from plugins._shared.containers.clues import read_container_clues
 from plugins._shared.containers.sizes import UNLIMITED_SWAP, ContainerResizer, get_cpu_period_us
-from plugins._web_servers.containers import WebContainerService
 
 NO_CPU_LIMIT_OPTIONS = ("--cpu-quota", "-1")
 UNLIMITED_MEMORY_BYTES = 2**63 - 4096

@@ -1,4 +1,4 @@
-"""Reads what a host knows about the rest of its cluster. No cluster file names it: only `init` loads it."""
+"""Reads a host that no cluster file describes yet: its services, and what it knows about the rest of its cluster."""
 
 from plugins.mongodb.survey import ReplicaSetSurvey
 

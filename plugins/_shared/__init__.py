@@ -1,1 +1,1 @@
-"""Code that several bundled plugins use."""
+"""Code that several bundled plugins use. It imports no plugin."""

@@ -1,4 +1,4 @@
-"""A Linux host: its size and load, the files of the application, its way to the database, and clues to faults."""
+"""Reads the Linux host of a known node: its load, application, request path, next boot, and clues to faults."""
 
 import asyncio
 import shlex
@@ -19,7 +19,7 @@ from plugins.linux.data_disk import DataDiskMeter
 from plugins.linux.installation import LinuxInstallation
 lazy from plugins.linux.database_access.reader import read_access
 lazy from plugins.linux.reboot import LinuxBoot
-lazy from plugins.linux.request_path import read_application_start, read_request_path
+lazy from plugins.linux.request_path.reader import read_application_start, read_request_path
 
 from .metrics import HOST_METRICS_COMMAND, CpuTime, HostMetrics, RootDisk
 

@@ -27,9 +27,9 @@ from plugins._shared.host.output import describe_failure
 from plugins._shared.host.program_tests import TestableProgram, find_program
 from plugins._shared.host.programs import APACHE, NGINX
 from plugins._shared.host.side_effects import WRITING_PROGRAMS, describe_side_effect
-lazy from plugins._web_servers import apache, nginx
-lazy from plugins._web_servers.apache import ApacheCertificates
-lazy from plugins._web_servers.nginx import NginxCertificates
+lazy from plugins._server_certificates import apache, nginx
+lazy from plugins._server_certificates.apache import ApacheCertificates
+lazy from plugins._server_certificates.nginx import NginxCertificates
 
 from .start_command import Environment, StartCommand, expand_arguments, read_environment, read_start_command
 

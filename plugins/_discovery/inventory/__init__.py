@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from typing import Any
 
 from console import api
-from plugins._request_path.trace import trace_requests
 from plugins._shared.containers import podman_version
 from plugins._shared.host.cgroups import get_effective_size
 from plugins._shared.host.node_commands import CommandRunner
@@ -19,6 +18,7 @@ from plugins._shared.host.services import (
 )
 from plugins._shared.mongod_options import DEFAULT_PORT
 from plugins._shared.mongod_service import find_mongod_service
+from plugins.linux.request_path.trace import trace_requests
 
 from . import passwork
 from .addresses import find_virtual_addresses, has_address

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 
 from console import api
-from plugins._request_path.trace import Trace
 from plugins._shared.host.services import Service
+from plugins.linux.request_path.trace import Trace
 
 
 class ServerServices(api.Immutable, kw_only=True):

@@ -1,1 +1,1 @@
-"""Commands, files and processes on a host."""
+"""What any plugin needs on a host: commands, sudo, and the basic facts about files, processes and units."""

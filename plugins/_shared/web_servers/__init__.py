@@ -1,1 +1,1 @@
-"""The syntax of the configurations of nginx and Apache."""
+"""Parses the configurations of nginx and Apache, from texts that its callers have read."""

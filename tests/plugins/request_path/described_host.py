@@ -15,7 +15,7 @@ from console.ports.protocols.request_path import NamedService
 from console.watch.inspection.application import judge_table
 from plugins._discovery.inventory import InventoryReader
 from plugins._shared.host.local import LocalShell
-from plugins.linux.request_path import read_request_path
+from plugins.linux.request_path.reader import read_request_path
 
 PROGRAMS = {
     "systemctl": """case "$*" in

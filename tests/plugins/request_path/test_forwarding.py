@@ -2,7 +2,7 @@
 
 import pytest
 
-from plugins._request_path.forwarding import Address, list_apache_targets, list_nginx_targets
+from plugins.linux.request_path.forwarding import Address, list_apache_targets, list_nginx_targets
 
 LISTENER = Address(port=80)
 

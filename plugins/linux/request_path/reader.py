@@ -5,10 +5,10 @@ from datetime import UTC, datetime, timedelta
 
 from console import api
 from console.internal_api import NamedService, PathService, RequestPath
-from plugins._request_path.trace import Trace, trace_requests
 from plugins._shared.host.node_commands import CommandRunner, make_node_runner, reject_malformed
 from plugins._shared.host.services import DEADLINE_S, Service, has_running_container, list_containers, list_units
 from plugins._shared.mongod_options import DEFAULT_PORT
+from plugins.linux.request_path.trace import Trace, trace_requests
 
 AGE_SCRIPT = """started=$(TZ=UTC "$@" | tr -d '"') && [ -n "$started" ] && date -d "$started" +%s && date +%s.%N"""
 """Prints the time that its arguments print, and the present time.

@@ -1,1 +1,0 @@
-"""Finds the certificate files of the web server on an application server."""
