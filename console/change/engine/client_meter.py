@@ -97,14 +97,15 @@ class _ClientMeter:
 
     async def finish(self) -> ClientImpact:
         run = self._run
-        proved_s = _get_monotonic_time_s(run.events[-1])
+        # The last event of a stopped wait may be long ago.
+        end_s = time.monotonic() if run.stopped_by else _get_monotonic_time_s(run.events[-1])
         await wait_until(lambda: not self._writes.are_failing(self._poller.observe()), WRITE_RECOVERY_DELAY_S)
         impact = await self.read()
-        end_s = proved_s
         # A short run can end before the totals include any of its requests.
         if impact.has_traffic or (impact.requests is not None and self._poller.observe().load.requests_per_s):
-            if run.since_effect and run.since_effect.has_proved_service(self._poller.observe()):
-                end_s = run.since_effect.counted_from_s  # no request has failed since
+            watch = run.since_effect
+            if watch and not run.stopped_by and watch.has_proved_service(self._poller.observe()):
+                end_s = watch.counted_from_s  # no request has failed since
             await self._wait_until_counted(end_s, impact)
             impact = await self.read()
         return replace(impact, write_gap_s=run.find_write_gap_s(end_s), proof_note=run.client_proof_note)
@@ -117,7 +118,7 @@ class _ClientMeter:
             late_end_s = max(end_s, _get_monotonic_time_s(_find_election_proof(run)) + ELECTION_ERROR_DELAY_S)
 
         async def is_counted() -> bool:
-            if self._poller.counted_until_s >= late_end_s or run.stopped_by:
+            if self._poller.counted_until_s >= late_end_s:
                 return True
             if not impact.election or run.since_effect is None:
                 return False

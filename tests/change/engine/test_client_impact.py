@@ -219,3 +219,18 @@ async def test_an_outage_that_no_counter_shows_is_in_the_result(tmp_path: Path) 
         run = start_confirmed(session, await make_plan(session, "start", "lb1"))
         assert await run.wait() is Outcome.DONE
         assert run.client_impact.describe().startswith("Clients: not served for a time (no running load balancer has")
+
+
+@pytest.mark.parametrize("delay_s", [0.0, 0.3, 0.6])
+async def test_a_run_that_the_operator_stops_counts_the_failures_of_its_last_moment(
+    session: Session, world: World, delay_s: float
+) -> None:
+    async with send_traffic(session, world, lambda _: False):
+        world.set_sessions("app2", 3)
+        run = session.start(session.make_plan("drain", "app2"), NAMED)
+        await reach(run, 2)
+        await asyncio.sleep(2 + delay_s)
+        world.add_requests("app1", 1, 1)
+        run.stop("the operator")
+        await run.wait()
+    assert event_to_json(run.events[-1])["clients"]["failed"] == count_entries(world)
