@@ -1293,3 +1293,27 @@ def test_an_updated_server_returns_and_stays_if_the_only_other_one_fails(after_s
     assert "fault: app1" in story.partition(moment)[2].splitlines()[1], story
     assert "so app1 is out of service again" in story
     assert timeline.world.measure_service()["app"] == 1, story
+
+
+def play_late_fault_beside_balancers(after_steps: int) -> tuple[str, float]:
+    """Return the story and the final share of served requests, where each server's program is also a load balancer."""
+    site = Site(server_count=2, shares_machines=True, shares_service=True, members="five", requests_per_s=0.5)
+    events = [Fault("redirects", "app1", after_steps=after_steps), FollowRunbook("rolling-update")]
+    timeline = play(Scenario(site, events))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    return story, timeline.world.measure_service()["app"]
+
+
+@pytest.mark.parametrize(("after_steps", "moment"), [(24, "run restart app2"), (30, "run ready app2")])
+def test_a_server_that_is_also_a_load_balancer_returns_if_the_other_one_fails(after_steps: int, moment: str) -> None:
+    story, served_share = play_late_fault_beside_balancers(after_steps)
+    assert "fault: app1" in story.partition(moment)[2].splitlines()[1], story
+    assert "so app1 is out of service again" in story
+    assert served_share == 1, story
+
+
+def test_a_restart_that_has_become_worse_than_confirmed_names_the_failing_server_and_the_way_on() -> None:
+    story, _ = play_late_fault_beside_balancers(23)
+    assert "app1 fails its clients, and no other server is in service" in story
+    assert "`watchkeeper run ready app2` returns it" in story

@@ -33,7 +33,8 @@ def can_have_caused_failure(plan: Plan, before: Snapshot, now: Snapshot) -> bool
     if is_member and not (is_server or is_balancer):
         return not _only_copies_data(before, now, name) and (stops_service or not has_address_broken)
     server = now.find_server_of_service(name)
-    only_returns_server = plan.effect.returns_to_service and not (is_member or is_balancer)
+    starts_other_role = (is_member or is_balancer) and any(step.op.started_service for step in plan.steps)
+    only_returns_server = plan.effect.returns_to_service and not starts_other_role
     if server and only_returns_server and ReturnedServer(name=server.name, before=before).serves_while_peers_fail(now):
         return has_address_broken
     have_writes_stopped = _are_writes_stopped(now) and not _are_writes_stopped(before)

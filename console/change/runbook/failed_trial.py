@@ -67,6 +67,19 @@ class TrialRepair:
             raise TrialFailed(reduce(join_sentences, [*results, *sentences]))
         if sentences:  # without the advice of the problem, which is about a run that is now rolled back
             raise TrialFailed(reduce(join_sentences, [str(problem).partition(". ")[0], *sentences]))
+        if outages := list(map(self._describe_outage, self._trials.list_failing_without_peer())):
+            raise StageError(reduce(join_sentences, [*outages, problem.summary]), problem.differences)
+
+    def _describe_outage(self, name: str) -> str:
+        """Return the way on when the only server in service fails, and rule 1 has kept the others out."""
+        outage = f"{name} fails its clients, and no other server is in service"
+        servers = self._context.session.snapshot.app_servers
+        changed = self._context.progress.changed_nodes
+        for server in servers:
+            if server.name in changed and Admin.READY not in server.admin_states:
+                way_on = f"once it is complete, `watchkeeper run ready {server.name}` returns it"
+                return join_sentences(outage, f"The work on {server.name} has begun; {way_on}")
+        return outage
 
     async def take_failing_servers_out(self) -> AsyncIterator[RunbookEvent]:
         """Take each server that has failed out of service (rule 2)."""

@@ -97,7 +97,6 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.machines import get_machine_name
 from console.cluster.snapshot.questions import InstallationsQuestion, ServedCertificateQuestion
-from console.cluster.snapshot.services import list_service_peers
 
 POLL_INTERVAL_S = 0.5
 RECOVERY_TIMEOUT_S = 10.0
@@ -812,7 +811,11 @@ def _raise_if_ended(task: StageTask, answer: Answer) -> Answer:
 
 
 def _prepares_return(effect: Effect, target: str, snapshot: Snapshot) -> bool:
-    """Whether a change is the restart of a server that gets no clients, and whose service has no other role."""
+    """Whether a change is the restart of a server that gets no clients, and so only brings its return nearer.
+
+    Its service may also be a load balancer, which the plan's own checks and the guard of the address protect.
+    """
     server = snapshot.find_server_of_service(target)
     is_out = server is not None and not any(entry.serving for entry in server.entries)
-    return effect is Effect.RESTART and is_out and not list_service_peers(snapshot.nodes, target)
+    stops_member = snapshot.find_member_of_service(target) is not None
+    return effect is Effect.RESTART and is_out and not stops_member

@@ -128,6 +128,11 @@ class ServerTrials:
         suspects = (name for name, trial in self._trials.items() if trial.is_suspect or faults.get(name))
         return bool(self.failures) or any(name not in self._accepted_names for name in suspects)
 
+    def list_failing_without_peer(self) -> list[str]:
+        """Return the servers on trial that fail requests while no other one is in service."""
+        snapshot = self._context.session.snapshot
+        return [name for name, trial in self._trials.items() if trial.period.fails_without_peer(snapshot)]
+
     async def wait_for_results(self, is_cancelled: Callable[[], bool], exempt: Collection[str] = ()) -> None:
         """Wait until a server has failed, or all have served, or have had their time (rules 1 and 4)."""
         began_s = time.monotonic()
