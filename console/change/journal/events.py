@@ -21,7 +21,7 @@ KIND_KEY = "event.kind"
 SHARED_KIND_PREFIXES = ("plan.", "step.", "runbook.", "hold.", "session.lost")
 """The kinds that belong to a shared run, also those of newer versions."""
 KEYS_STORED_AS_NULL = ("until", "way_back")
-KEYS_NEEDED_TO_RESUME = ("values", "targets", "stages", "ours", "way_back")
+KEYS_NEEDED_TO_RESUME = ("values", "defaults", "targets", "stages", "ours", "way_back")
 RUNBOOK_OUTCOME_WORDS = {Outcome.PARTIAL: "stopped", Outcome.ROLLED_BACK: "unwound"}
 """The outcomes that runbooks store under other words."""
 VALUE_LABELS = {"go on": "continue", "again": "retry", "unwind": "roll back", "unwound": "rolled back"}
@@ -314,7 +314,9 @@ class RunbookBegan(RunbookJournalEvent, tag="runbook.began"):
     text: str = ""
     values: Mapping[str, Any] = field(default_factory=dict)
     defaults_version: int | None = None
-    """Which defaults its actions have; see former_defaults.py."""
+    """How a run without `defaults` is read; see former_defaults.py."""
+    defaults: Mapping[str, Mapping[str, str | int | float]] | None = None
+    """The default of each option of its actions, by action."""
 
 
 class RunbookResumed(RunbookJournalEvent, tag="runbook.resumed"): ...

@@ -73,6 +73,7 @@ from console.change.runbook.rollback import (
 from console.change.runbook.rollback_result import describe_machines
 from console.change.runbook.stage import StageRunner
 from console.change.runbook.stage_keys import get_stage_title, list_stages
+from console.change.runbook.stored_defaults import collect_defaults
 from console.change.runbook.tables import StageTable
 from console.change.runbook.trial import READ_INTERVAL_S
 from console.change.sharing.sharing import RunTakenOver
@@ -123,6 +124,7 @@ class RunbookRun:
             text=runbook.text,
             values=values,
             defaults_version=DEFAULTS_VERSION,
+            defaults=collect_defaults(runbook),
         )
         record = await journal.write(start, reason=reason)
         return cls(session, operator, get_runbook_run([record], id))

@@ -159,7 +159,7 @@ class StageTask(Immutable, kw_only=True):
         }
         if self.stage.downtime:
             filled_in[DOWNTIME_PARAMETER] = "yes"
-        if self.stage.measure and self.stage.action == "step-down":  # a drill restores the priority that it lowers
+        if self.stage.is_step_down_drill:  # a drill restores the priority that it lowers
             filled_in.setdefault(KEEP_AWAY_PARAMETER.name, MEANWHILE)
         return {name: value for name, value in filled_in.items() if value != "" or not self.stage.parameters[name]}
 

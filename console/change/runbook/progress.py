@@ -17,16 +17,16 @@ from console.change.actions.nodes import run_command
 from console.change.journal import Journal, Record, events
 from console.change.journal.run_state import list_past_changes
 from console.change.journal.stage_numbers import get_rolled_back_key
-from console.change.planning.registry import find_action
 from console.change.runbook.conditions import RESTARTED_CONDITION
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.change.runbook.machine_log import MachineLog
-from console.change.runbook.stage_keys import find_stage_position, get_stage_title, list_stage_positions
-from console.change.runbook.tables import WORK_KINDS, fill_placeholders
+from console.change.runbook.stage_keys import find_stage_position, get_stage_title
+from console.change.runbook.stored_defaults import find_changed_defaults, restore_defaults
+from console.change.runbook.tables import WORK_KINDS
 from console.change.runbook.typed_commands import quote_stored_commands
 from console.change.values.action import ParameterValue, ReverseAction
-from console.change.values.former_defaults import FORMER_DEFAULTS, FORMER_DOWNTIME_DEFAULTS, SHELL_TEXT_VERSION
+from console.change.values.former_defaults import SHELL_TEXT_VERSION
 from console.change.values.plan import PlanError
 from console.ports.protocols import MALFORMED
 
@@ -45,6 +45,8 @@ class RunbookProgress(msgspec.Struct, kw_only=True):
     started_at: datetime
     first_record_number: int = 0
     """Number of its first record."""
+    has_other_defaults: bool = False
+    """Whether the run has stored defaults for its actions that differ from this version's."""
     targets: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     """Targets of each `each` that was reached, by its key."""
     nodes_by_machine: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
@@ -311,18 +313,8 @@ def decode_runbook(start: events.RunbookBegan) -> Runbook:
     """The runbook of a run. Raises RunbookError if this version cannot read it."""
     file = Path(start.folder or "", start.file or f"{start.name}.toml")  # TOML or Markdown, by its suffix
     runbook = Runbook.decode(start.name, start.text, file)
-    if start.defaults_version is None:
-        _fill_in_former_defaults(runbook, start.values)
+    restore_defaults(runbook, start)
     return runbook.choose_stage_kinds(start.values)
-
-
-def _fill_in_former_defaults(runbook: Runbook, values: Mapping[str, ParameterValue]) -> None:
-    """Give each stage the options that it has left to the defaults, also by an empty parameter."""
-    for _, _, stage in list_stage_positions(runbook):
-        if stage.action:
-            given = {name: text for name, text in stage.parameters.items() if fill_placeholders(str(text), values)}
-            defaults = FORMER_DOWNTIME_DEFAULTS if stage.downtime else FORMER_DEFAULTS
-            stage.parameters |= find_action(stage.action).complete_options(given, defaults)
 
 
 def _make_progress(start: events.RunbookBegan, record: Record) -> RunbookProgress:
@@ -339,6 +331,7 @@ def _make_progress(start: events.RunbookBegan, record: Record) -> RunbookProgres
         started_at=record.at,
         first_record_number=record.seq,
         owner_process=record.body,
+        has_other_defaults=bool(find_changed_defaults(runbook, start)),
     )
 
 

@@ -138,6 +138,10 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The words of the command that reverses this stage, or a manual task."""
 
     @property
+    def is_step_down_drill(self) -> bool:
+        return bool(self.measure) and self.action == "step-down"
+
+    @property
     def runs_command(self) -> bool:
         return bool(self.command or self.reboot)
 

@@ -54,6 +54,8 @@ def check_runbook_matches_local(progress: RunbookProgress, config_dir: Path, sna
             f"you have no runbook with the same content as {runbook.path.name}. Get it from {progress.operator}, "
             f"and put it into {config_dir / 'runbooks'}, under another name if you already have such a runbook"
         )
+    if progress.has_other_defaults:  # they would give the stages options that your copy of the runbook does not show
+        raise PlanError(f"its actions have other defaults than yours. Use the same version as {progress.operator}")
     runbook.resolve_values(progress.parameter_values)
     runbook.fill_word_lists(progress.parameter_values)
     targets = {target for targets in progress.targets.values() for target in targets}

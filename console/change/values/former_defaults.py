@@ -1,6 +1,7 @@
-"""The defaults with which stored runs and runbooks were confirmed, where today's defaults differ.
+"""The defaults of the runs that older versions stored without their options. Nothing is added here.
 
-A run continues with the options that its operator has confirmed, also if a later version has other defaults.
+A run continues with the options that its operator has confirmed, also if a later version has other defaults. A newer
+run has them in its own record (`runbook/stored_defaults.py`).
 """
 
 from collections.abc import Mapping
@@ -8,7 +9,7 @@ from collections.abc import Mapping
 Options = Mapping[str, str | int | float]
 
 DEFAULTS_VERSION = 2
-"""Stored with each run of a runbook. A run without it has the FORMER_DEFAULTS."""
+"""Stored with each run of a runbook. A run without it has the FORMER_DEFAULTS. A new default does not change it."""
 SHELL_TEXT_VERSION = 2
 """In a run with an earlier DEFAULTS_VERSION, a typed command is a list of words, and no shell text."""
 UNSTORED_OPTIONS: Options = {

@@ -52,6 +52,7 @@ def replace_text(packed: bytes, old: str, new: str) -> bytes:
         ('action = \\"start\\"', 'action = \\"restart\\"', True, "no runbook with the same content"),
         ('"action":"stop"', '"action":"remove-server"', True, "does not run remove-server app1"),
         ('"target":"app1"', '"target":"app2"', True, "does not run stop app2"),
+        ('"at-deadline":"ask"', '"at-deadline":"continue"', True, "other defaults than yours"),
         ('"targets":["app1"]', '"targets":["app1","app9"]', True, "lacks app9"),
         ('"kind":"step.result"', '"kind":"approval.given"', True, "altered or damaged"),
         ('"run":null', '"run":"../x"', True, "altered or damaged"),
