@@ -14,24 +14,11 @@ from console.tui.commands import Command, list_commands
 ALIASES = {
     "q": "quit",
     "exit": "quit",
-    "events": "history",
     "timeline": "history",
     "topology": "what if",
     "readiness": "what if",
-    "advice": "headroom",
-    "interrupted": "unfinished",
-    "way back": "roll back",
-    "reverse": "roll back",
-    "run": "progress",
-    "last event": "replay",
-    "clear": "back",
-    "command": "help",
-    "palette": "help",
-    "look again": "refresh",
-    "view before": "go back",
-    "view after": "go forward",
 }
-"""Other names for commands, among them their former titles."""
+"""Other names for commands: the usual words for quitting, and the shell commands that show the same."""
 RECOVERY_COMMANDS = ("journal resume", "journal undo", "journal close")
 """Shell commands that messages suggest for an unfinished run; here they open the list of these runs."""
 REPLAY_VERBS = ("replay", "save", "export", "live")
@@ -40,7 +27,7 @@ PASSWORD_VERBS = ("sudo", "password")
 """The verbs that ask for a password. What follows them is ignored and never repeated: it may be the password."""
 NODE_VERBS = ("show", "logs", "raw", "operations")
 OPENING_VERBS = (*NODE_VERBS, "runbook", "report", "replace")
-"""The verbs that open a screen about their argument. They cannot be abbreviated, as `:run` is a command of its own."""
+"""The verbs that open a screen about their argument. They cannot be abbreviated."""
 
 
 class InvalidCommandError(OperatorError):

@@ -114,7 +114,7 @@ PLAIN = {
     "guided.stop": "runbook resume 1a2b3c4d",
     "logs.record": "logs app2",
     "logs.faults": "logs app2 --short",  # its lines begin with their severity
-    "guided.unwind": "runbook resume 1a2b3c4d --unwind",
+    "guided.unwind": "runbook resume 1a2b3c4d --roll-back",
     "guided.run": "follow",
     "replacement.next": "replace app3 app4",
     "replacement.again": "replace app3 app4 --dry-run",

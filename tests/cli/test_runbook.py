@@ -238,7 +238,7 @@ def test_a_rollback_needs_no_terminal_for_the_questions_of_the_runbook(
     words = ("runbook", "resume", interrupted, "--confirm", "runbooks", "--cluster", memory)
     code, _, err = watchkeeper(tmp_path, *words)
     assert (code, "hand asks questions: run it in a terminal" in err) == (2, True)
-    code, out, _ = watchkeeper(tmp_path, *words, "--unwind")
+    code, out, _ = watchkeeper(tmp_path, *words, "--roll-back")
     assert (code, out.splitlines()[-1]) == (0, "  finished: By hand: rolled back")
 
 

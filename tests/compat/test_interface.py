@@ -9,12 +9,14 @@ from tests.compat.conftest import LAST_RELEASE, Command, read_released
 from tests.compat.interface import interface
 
 pytestmark = pytest.mark.virtual_time
+REMOVED = ["interface: commands: watchkeeper runbook resume: options: --unwind is gone"]
+"""What the manual of the last release does not show, and the changelog names as removed."""
 
 
 def test_nothing_released_is_missing_or_stricter() -> None:
     released = read_released(LAST_RELEASE, "interface")
     now = json.loads(json.dumps(interface(released["plugin API"])))
-    assert list(breaks(released, now, "interface")) == []
+    assert list(breaks(released, now, "interface")) == REMOVED
 
 
 @pytest.mark.parametrize("release", [LAST_RELEASE])

@@ -140,7 +140,7 @@ def test_another_operator_can_continue_a_rollback(shell: Books) -> None:
     process.communicate()
     assert "app1" not in {s["name"] for s in shell.status()["app_servers"] if s["pools"]}
     [run] = [line.split(":")[0] for line in shell("runbook", "resume")[1].splitlines()]
-    code, out, err = shell("runbook", "resume", run, "--unwind", "--confirm", "books")
+    code, out, err = shell("runbook", "resume", run, "--roll-back", "--confirm", "books")
     assert code == 0, f"{out}\n{err}"
     assert "finished: Decommission an application server and a member: rolled back" in out
     assert shell.admins("app1") == {"ready"}

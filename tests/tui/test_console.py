@@ -150,19 +150,15 @@ async def test_the_command_line_completes() -> None:
 @pytest.mark.parametrize(
     ("typed", "id"),
     [
-        ("way back", "dashboard.wayback"),
-        ("look again", "view.look"),
-        ("view before", "view.earlier"),
-        ("view after", "view.later"),
-        ("events", "view.timeline"),
+        ("timeline", "view.timeline"),
         ("unfinished", "view.unfinished"),
         ("journal resume 9041087a", "view.unfinished"),
         ("watchkeeper journal undo 9041087a", "view.unfinished"),
         ("watchkeeper --cluster prod journal undo 9041087a", "view.unfinished"),
-        ("way", "dashboard.wayback"),
+        ("roll", "dashboard.wayback"),
     ],
 )
-def test_former_titles_and_suggested_shell_commands_can_be_typed(typed: str, id: str) -> None:
+def test_titles_and_suggested_shell_commands_can_be_typed(typed: str, id: str) -> None:
     command = parse_command(typed)
     assert isinstance(command, Command)
     assert command.id == id

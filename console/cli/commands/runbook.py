@@ -216,10 +216,7 @@ def run(
     "--as-it-is", "accept_state", is_flag=True, help="Resume even if the cluster is in a worse state than before."
 )
 @click.option(
-    "--roll-back",
-    "--unwind",
-    is_flag=True,
-    help="Roll back the completed stages, in reverse order, instead of resuming.",
+    "--roll-back", is_flag=True, help="Roll back the completed stages, in reverse order, instead of resuming."
 )
 @TAKE_OVER_OPTION
 @JSON_LINES_OPTION

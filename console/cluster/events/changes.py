@@ -24,7 +24,7 @@ from console.cluster.snapshot import (
     ReplicaSet,
     Snapshot,
 )
-from console.cluster.snapshot.activity import Activity, parse_legacy_activity
+from console.cluster.snapshot.activity import Activity
 
 
 class _Difference(NamedTuple):
@@ -72,12 +72,10 @@ def diff_snapshots(before: Snapshot | None, after: Snapshot) -> tuple[TimelineEn
     if before is None:
         return ()
     changes = (_make_entry(after.at, difference) for difference in _diff_all(before, after))
-    if (lease := after.lease) is None:
+    lease = after.lease
+    if lease is None or lease.activity is None:
         return tuple(changes)
-    activity = lease.activity or parse_legacy_activity(
-        lease.says, lambda name: after.find_node(name) or after.find_app_server(name)
-    )
-    return tuple(_mark_planned(change, lease, activity) for change in changes)
+    return tuple(_mark_planned(change, lease, lease.activity) for change in changes)
 
 
 def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[_Difference]:

@@ -6,8 +6,8 @@ from datetime import datetime
 from console.cluster.findings.recurrence import GRACE_PERIOD_AFTER_CHANGE
 from console.cluster.findings.silent_members import SILENT_MEMBER_CODE
 from console.cluster.incidents.incident import OperatorAction, Problem
-from console.cluster.snapshot import Health, Lease, Snapshot
-from console.cluster.snapshot.activity import Activity, parse_legacy_activity
+from console.cluster.snapshot import Health, Snapshot
+from console.cluster.snapshot.activity import Activity
 
 
 class PlannedStopTracker:
@@ -23,7 +23,7 @@ class PlannedStopTracker:
 
     def update(self, snapshot: Snapshot, own: Activity | None, problems: Iterable[Problem]) -> set[str]:
         """The nodes whose problems are planned; `own` is the change that this console runs."""
-        for activity in (own, snapshot.lease and _read_activity(snapshot.lease, snapshot)):
+        for activity in (own, snapshot.lease and snapshot.lease.activity):
             if activity and activity.effect.stops_service:
                 self._stops[activity.target] = snapshot.at, activity
         down = {problem.subject for problem in problems}
@@ -64,10 +64,5 @@ def find_running_action(snapshot: Snapshot) -> OperatorAction | None:
     """The change that holds the lease, in any console."""
     if (lease := snapshot.lease) is None:
         return None
-    activity = _read_activity(lease, snapshot)
-    title = f"{activity.action} {activity.target}".strip()
+    title = f"{lease.activity.action} {lease.activity.target}".strip() if lease.activity else lease.says
     return OperatorAction(at=snapshot.at, operator=lease.owner, title=title, run_id=lease.run, reason=lease.reason)
-
-
-def _read_activity(lease: Lease, snapshot: Snapshot) -> Activity:
-    return lease.activity or parse_legacy_activity(lease.says, snapshot.find_node)

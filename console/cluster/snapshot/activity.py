@@ -1,6 +1,5 @@
 """What a change does to its target, as the lease and the journal store it for readers that do not have its plan."""
 
-from collections.abc import Callable
 from enum import StrEnum
 
 from console.base.values.immutable import Immutable
@@ -91,9 +90,3 @@ def read_effect(stored: object, action: object = "") -> Effect:
     Fallback for version 0.1.0, which stored none: the names of its actions begin with their effects.
     """
     return _EFFECTS.get(str(stored or action).partition("-")[0], Effect.OTHER)
-
-
-def parse_legacy_activity(lease_text: str, find_node: Callable[[str], object]) -> Activity:
-    """The same fallback for a lease of version 0.1.0, whose text begins with a title such as `Restart db2: `."""
-    verb, *rest = lease_text.partition(":")[0].split() or [""]
-    return Activity(verb.lower(), next(filter(find_node, rest), ""), read_effect(None, verb.lower()))

@@ -11,6 +11,7 @@ from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.prediction import simulate_member_down
 from console.cluster.snapshot import Admin, Health, Lease, MemberState, Snapshot
+from console.cluster.snapshot.activity import Activity, Effect
 from tests.cluster.findings.holds import HOLD
 from tests.cluster.pictures import AT, calm, draining, primary_lost, with_member, with_node, with_pools
 
@@ -59,7 +60,15 @@ def test_a_member_that_starts_is_one_event_although_it_passes_through_several_st
 
 
 def test_a_restart_by_another_console_is_no_failure_although_the_member_starts_as_removed() -> None:
-    lease = Lease(owner="ann@bastion1", run="1a2b", says="Restart db2: step 1", reason="kernel", fence=1, left_s=30.0)
+    lease = Lease(
+        owner="ann@bastion1",
+        run="1a2b",
+        says="Restart db2: step 1",
+        activity=Activity("restart", "db2", Effect.RESTART),
+        reason="kernel",
+        fence=1,
+        left_s=30.0,
+    )
     down, removed = with_member(calm(), "db2", **LOST), with_member(calm(), "db2", state=MemberState.REMOVED)
     for snapshots in ((calm(), down, removed, calm()), (calm(), removed, calm())):
         tracker = IncidentTracker()
@@ -97,7 +106,14 @@ def test_a_finding_without_another_cause_is_an_event_and_so_is_its_end() -> None
 
 def test_a_planned_stop_names_the_change_and_the_operator() -> None:
     lease = Lease(
-        owner="ann@bastion1", run="1a", says="Resize db2 to 8 GiB: stop", reason="", left_s=9, fence=1, ours=True
+        owner="ann@bastion1",
+        run="1a",
+        says="Resize db2 to 8 GiB: stop",
+        activity=Activity("resize", "db2", Effect.RESIZE),
+        reason="",
+        left_s=9,
+        fence=1,
+        ours=True,
     )
     before = replace(calm(), lease=lease)
     stopped = replace(with_member(calm(), "db2", **LOST), lease=lease)

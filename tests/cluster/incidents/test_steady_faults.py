@@ -26,6 +26,7 @@ from console.cluster.snapshot import (
     SuccessState,
     Traffic,
 )
+from console.cluster.snapshot.activity import Activity, Effect
 from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.verdict import assess_cluster
@@ -152,7 +153,15 @@ def test_a_recurring_fault_keeps_its_step_until_the_server_is_taken_out() -> Non
     assert [finding.code for finding in snapshots[-1].findings] == ["server-not-repaired", "server-drained"]
 
 
-LEASE = Lease(owner="ann", run="0badcafe", says="Restart app2", reason="update", fence=1, left_s=50.0)
+LEASE = Lease(
+    owner="ann",
+    run="0badcafe",
+    says="Restart app2",
+    activity=Activity("restart", "app2", Effect.RESTART),
+    reason="update",
+    fence=1,
+    left_s=50.0,
+)
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,6 @@ from console.base.toml.decode import decode_table
 from console.change.runbook import Runbook
 from console.change.runbook.error import RunbookError
 from console.change.runbook.schema import make_schema
-from console.cli.commands.runbook import resume
 from plugins.syslog import Syslog
 
 RUNBOOK = 'title = "t"\npurpose = "p"\n[[stages]]\nname = "n"\nquestion = "Go?"\n'
@@ -54,8 +53,3 @@ def test_a_key_of_a_plugin_is_never_taken_for_an_alias() -> None:
         deadline_s: int
 
     assert decode_table({"timeout": "1", "deadline_s": 2}, Settings, "$") == Settings(1, 2)
-
-
-@pytest.mark.parametrize("option", ["--roll-back", "--unwind"])
-def test_both_options_roll_a_runbook_back(option: str) -> None:
-    assert resume.make_context("resume", ["1a2b3c4d", option]).params["roll_back"] is True
