@@ -20,10 +20,10 @@ from console.base import secrets
 from console.base.system import tasks
 from console.cluster.findings import finding
 from console.watch.polling import starvation
-from plugins.memory import WORLDS_BY_NAME
 from tests import speed
 from tests.guard import guard_this_run
 from tests.live import scheduling
+from tests.memory import WORLDS_BY_NAME
 from tests.virtual_time import use_virtual_time
 
 pytest_plugins = ["tests.nearest_tests", "tests.changed", "tests.time_limit"]

@@ -15,10 +15,10 @@ from console.cluster.snapshot import Admin
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import cluster_file, world
-from plugins.memory.world import MemoryPort
 from tests.change.new_nodes import TEXT, open_without_spares
 from tests.change.runbook.operator import Says, begun
+from tests.memory import cluster_file, world
+from tests.memory.world import MemoryPort
 from tests.virtual_time import TASK_FACTORIES
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]

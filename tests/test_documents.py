@@ -27,8 +27,6 @@ from tests.documents import CODE_BLOCK, DOCS, GENERATED, PAGES, ROOT, list_shell
 
 DOCUMENTS = [*ROOT.glob("*.md"), *DOCS.rglob("*.md"), ROOT / "screenshots/README.md"]
 PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
-IN_MEMORY = "memory"
-"""The plugin for tests."""
 PLACEHOLDER = re.compile("COMMAND|ACTION")
 OPTIONS_OF_OTHER_PROGRAMS = (
     "--configExpand",
@@ -195,7 +193,7 @@ def settings() -> Iterator[tuple[str, str, type[Any]]]:
                 provided = PLUGINS.load(name, port)
             except PluginError:
                 continue
-            if name != IN_MEMORY:
+            if PLUGINS.describe_origin(name) == "bundled":
                 yield port, name, provided.Settings
 
 

@@ -22,10 +22,10 @@ from console.change.journal.past_changes import read_newest_records
 from console.change.planning.plan_storage import decode_plan
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import cluster_file
 from tests.change.action_cases import Example, parametrize_examples
 from tests.change.memory_session import open_cluster_file
 from tests.cli.conftest import environment
+from tests.memory import cluster_file
 from tests.tui.driver import drive, make_console
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]

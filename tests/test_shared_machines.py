@@ -16,7 +16,7 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.card import list_causes
 from console.session import Session
-from plugins.memory import cluster_file, world
+from tests.memory import cluster_file, world
 from tests.tui.driver import drive
 from tests.tui.fakes import console_on
 

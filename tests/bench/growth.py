@@ -14,10 +14,10 @@ from pathlib import Path
 import psutil
 
 from console.change.journal import Journal
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 from tests.change.journal.long_journal import repeat_run
 from tests.config.large_cluster import make_cluster_text
+from tests.memory import cluster_file
 
 RUNS = 5
 RECORD_COUNTS = (100_000, 1_000_000)

@@ -16,8 +16,8 @@ from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
 from console.session import Session
-from plugins.memory import World, world
 from tests.faults.killed_actions import Case
+from tests.memory import World, world
 
 SIDE_EFFECTS = {
     "check",

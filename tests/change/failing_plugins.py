@@ -13,16 +13,16 @@ from console import api
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins import memory
 from plugins._shared.host.service_processes import LIST_CGROUP_SCRIPT
 from plugins.linux import LinuxInstallation
-from plugins.memory.lease import MemoryLease
-from plugins.memory.members import MEMBERS, to_member_address
 from plugins.probe import URLProbe
+from tests import memory
 from tests.change.action_cases import read_all
 from tests.change.memory_session import memory_session
 from tests.contract.fake_vendors.host import said
 from tests.contract.fake_vendors.systemd import UNIT, Systemd
+from tests.memory.lease import MemoryLease
+from tests.memory.members import MEMBERS, to_member_address
 
 REASON = "no answer within 1 s"
 UNKNOWN = {"health": api.Health.UNKNOWN, "reason": REASON}

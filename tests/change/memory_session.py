@@ -8,7 +8,7 @@ from pathlib import Path
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import World, cluster_file, world
+from tests.memory import World, cluster_file, world
 
 _numbers = itertools.count()
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, cluster_file
+from tests.memory import WORLDS_BY_NAME, cluster_file
 
 TEXT = "# Ask Ann first.\n" + cluster_file("growing").partition('\n[[nodes]]\nname = "app4"')[0]
 

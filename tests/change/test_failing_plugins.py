@@ -16,10 +16,10 @@ from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.ports.interface import PROTOCOL_BY_PORT
 from console.session import Session
 from console.watch.polling.source import RETRY_PERIOD_S
-from plugins import memory
-from plugins.memory import World
+from tests import memory
 from tests.change.action_cases import load_case, read_all
 from tests.change.failing_plugins import READS_BY_PORT, WAYS, Site, open_site, open_site_with_shell
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

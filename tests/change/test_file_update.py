@@ -20,9 +20,9 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader
 from console.presentation.card import present_card
 from console.session import Session
-from plugins.memory.nodes import MemoryService
 from tests.change.new_nodes import TEXT, open_without_spares
 from tests.cluster.pictures import begun, calm, with_member, with_node, with_server
+from tests.memory.nodes import MemoryService
 
 pytestmark = pytest.mark.virtual_time
 

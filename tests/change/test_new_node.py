@@ -12,10 +12,10 @@ from console.change.planning.registry import find_action
 from console.change.values.plan import Plan
 from console.config.clusterfile import ClusterFileError
 from console.session import Session
-from plugins.memory import world
 from tests.change.action_cases import start_confirmed
 from tests.change.engine.runs import finish, reach, read_details
 from tests.change.new_nodes import TEXT, open_without_spares
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

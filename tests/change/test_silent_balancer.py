@@ -7,10 +7,10 @@ import pytest
 
 from console.base.system.error import OperatorError
 from console.cluster.routing.balancer_clients import has_clients
-from plugins.memory import cluster_file
 from tests.change.engine.runs import read_plan
 from tests.change.memory_session import open_cluster_file
 from tests.change.repair.site import Site
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -14,10 +14,10 @@ from console import api
 from console.cluster.merging.unmanaged import IMPLICIT_BACKEND_NAME, make_assumed_entry
 from console.ports.flags import CheckAnswer, LoggedRequests, RequestsInFlight
 from console.session import Session
-from plugins.memory import PROVIDES, World, cluster_file, world
-from plugins.memory.world import APP_SERVER_NAMES, MemoryPort
 from tests.change.action_cases import read_all
 from tests.change.memory_session import open_cluster_file
+from tests.memory import PROVIDES, World, cluster_file, world
+from tests.memory.world import APP_SERVER_NAMES, MemoryPort
 
 WAIT_S = 30.0
 _numbers = itertools.count()

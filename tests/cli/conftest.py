@@ -17,7 +17,7 @@ from click.testing import CliRunner
 
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import WORLDS_BY_NAME, cluster_file
+from tests.memory import WORLDS_BY_NAME, cluster_file
 
 LONGEST_S = 60.0
 """Timeout for a prompt on a busy machine."""

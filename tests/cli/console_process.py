@@ -7,12 +7,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from console.change.journal import JOURNAL_FILE, Journal, Record, verify_chain
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 
 NAME = "shop"
 PROGRAM = """
 import sys
-from plugins.memory import world
+from tests.memory import world
 from console.cli import main
 
 sent = open(sys.argv.pop(1), "a", buffering=1)

@@ -15,7 +15,7 @@ from console.cli.root import root
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 from tests.tui.driver import Driver, drive, make_console
 
 

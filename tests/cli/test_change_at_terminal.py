@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import cluster_file
 from tests.cli.conftest import Typist, environment, watchkeeper
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 

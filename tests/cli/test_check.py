@@ -15,7 +15,7 @@ from console.cli.root import root
 from console.cluster.verdict.next_step import suggest_next_step
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
-from plugins.memory import cluster_file, world
+from tests.memory import cluster_file, world
 
 
 def test_a_stopped_service_is_found_so_that_the_next_step_is_to_start_it(tmp_path: Path) -> None:

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.virtual_time
 

@@ -8,9 +8,9 @@ from pathlib import Path
 import pyte
 import pytest
 
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 from tests.cli.console_process import ConsoleProcess
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 

@@ -14,8 +14,8 @@ from console.cli.output import tables
 from console.cli.output.cluster_logs import ClusterLogPrinter, LogOptions
 from console.cli.root import root
 from console.cluster.evidence.log_entries import LogExcerpt
-from plugins.memory import WORLDS_BY_NAME, World, cluster_file
 from tests.cluster.logged import CAUSE, NOISE, STATE_CHANGE, make_entry, make_site_logs
+from tests.memory import WORLDS_BY_NAME, World, cluster_file
 from tests.tui.logging_site import LoggingSession
 
 Command = Callable[..., Result]

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from console.cli import COMPLETION_VARIABLE
 from console.cli.completion import answer_shell
 from console.cli.root import root
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 
 Complete = Callable[[str], list[str]]
 APPLICATION_SERVERS = ["app1", "app2", "app3", "app4"]

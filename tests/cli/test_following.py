@@ -30,7 +30,7 @@ def test_a_closed_pipe_does_not_end_the_run(tmp_path: Path, args: tuple[str, ...
 def test_a_runbook_at_a_terminal_asks_at_the_deadline_of_a_drain(typing: Typing) -> None:
     program = f"""
 import sys
-from plugins.memory import world
+from tests.memory import world
 from console.cli import main
 {OPEN_SESSIONS}
 del sys.argv[1:4]  # python -m console

@@ -13,8 +13,8 @@ from console.cli.commands.change import MAIN_ACTIONS
 from console.cli.common.help import CommandGroup
 from console.cli.examples import EXAMPLES_BY_COMMAND
 from console.cli.root import root
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file
 
 
 def list_help_texts(

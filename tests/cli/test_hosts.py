@@ -12,7 +12,7 @@ import asyncssh
 import pytest
 
 from console.change.journal import Journal
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 from tests.plugins.support.ssh_server import Network, SSHServer
 
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import cluster_file
 from tests.cli.conftest import environment
+from tests.memory import cluster_file
 
 MASKING = "console.cluster.evidence.masking"
 """Its patterns take as long to compile as fifty other modules take to load."""

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 

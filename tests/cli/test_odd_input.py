@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import WORLDS_BY_NAME, cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import WORLDS_BY_NAME, cluster_file
 
 LATIN_1 = os.fsdecode("Größe".encode("latin-1"))
 

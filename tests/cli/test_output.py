@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from console.cli.root import root
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 
 
 @pytest.fixture

@@ -28,11 +28,11 @@ from console.cluster.snapshot import Admin, Hold
 from console.cluster.verdict.verdict import assess_cluster
 from console.presentation.card import list_causes
 from console.presentation.lines import Line, Span
-from plugins.memory import cluster_file
 from tests.change.sharing.colleagues import CLUSTER, kill_run
 from tests.cli.conftest import environment
 from tests.cluster.faults import FAULTS
 from tests.cluster.pictures import AT, begun, calm, draining, empty, unknown, with_spares
+from tests.memory import cluster_file
 
 TIME_PATTERN = re.compile(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(\.\d+)?( UTC|Z|\+00:00)")
 COLOUR_PATTERN = re.compile(r"\x1b\[(?:\d+;)*3\dm")

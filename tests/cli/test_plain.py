@@ -18,10 +18,10 @@ from console.change.values.events import Event, EventKind
 from console.cli.commands.change import ask_step_timeout_choice
 from console.cli.root import root
 from console.session import Session
-from plugins.memory.lease import MemoryLease
 from tests.change.memory_session import memory_session
 from tests.cli.conftest import Typing, Typist, command, environment, watchkeeper
 from tests.cluster.pictures import calm
+from tests.memory.lease import MemoryLease
 from tests.plugins.support.locked_replica_set import PASSWORD, write_locked_cluster
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]

@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from console.tui.screens.node.offers import find_unavailable_reason
-from plugins.memory import WORLDS_BY_NAME, World
-from plugins.memory.maintenance import MemoryMaintenance
 from tests.cli.effects import by_keys, by_lines
 from tests.cluster.running import SLOW_QUERY, WRITE
+from tests.memory import WORLDS_BY_NAME, World
+from tests.memory.maintenance import MemoryMaintenance
 from tests.tui.driver import Driver
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)

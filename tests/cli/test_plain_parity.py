@@ -15,9 +15,9 @@ from console.change.planning.registry import ACTIONS
 from console.cli.commands.plain_commands import PLAIN_COMMANDS, PromptContext, parse_line
 from console.session import Session
 from console.tui.commands import COMMANDS, Command
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.engine.interrupted_runs import sent, tell, whole, written
 from tests.cli.effects import by_keys, by_lines
+from tests.memory import WORLDS_BY_NAME, World
 from tests.tui.driver import Driver
 from tests.tui.shortcuts import skip_unused_work
 

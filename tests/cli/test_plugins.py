@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.ports.plugins import PluginError, PluginLoader, find_bundled_dir
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file
 
 BROKEN_SERVICE = '''
 import msgspec

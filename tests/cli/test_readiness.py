@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

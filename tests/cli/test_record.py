@@ -14,10 +14,10 @@ from msgspec.structs import replace
 from console.watch.recording.reader import Recording
 from console.watch.recording.waiting_events import WaitingEvent, WaitingEvents
 from console.watch.recording.writer import RecordingWriter
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
 from tests.cli.console_process import ConsoleProcess
 from tests.cluster import pictures
+from tests.memory import cluster_file
 from tests.plugins.support.http_server import answer, serving
 
 RECORDING = "state/recordings/shop.sqlite3"

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.cli.output import tables
-from plugins.memory import WORLDS_BY_NAME, cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import WORLDS_BY_NAME, cluster_file
 from tests.presentation.replay.failover import CLUSTER, damage_snapshot, record_failover
 
 pytestmark = pytest.mark.virtual_time

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
-from plugins.memory import cluster_file
 from tests.change.runbook.shared_machines import put_on_machines
 from tests.cli.conftest import Typing, watchkeeper
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.virtual_time
 

@@ -7,9 +7,9 @@ from unittest.mock import patch
 import pytest
 from msgspec.structs import replace
 
-from plugins.memory import cluster_file
-from plugins.memory.world import WORLDS_BY_NAME, World, world
 from tests.cli import conftest
+from tests.memory import cluster_file
+from tests.memory.world import WORLDS_BY_NAME, World, world
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

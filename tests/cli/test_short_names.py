@@ -7,8 +7,8 @@ import pytest
 
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.config.node_names import AmbiguousNameError, complete_node_name
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file
 
 LAYOUT = Layout(
     cluster="shop",

@@ -15,9 +15,9 @@ from console.cli.root import root
 from console.cluster.snapshot import Admin
 from console.config.clusterfile import ClusterFileError
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import cluster_file, world
 from tests.change.sharing.colleagues import CLUSTER, kill_run, stop_patch
 from tests.cli.conftest import environment
+from tests.memory import cluster_file, world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -17,12 +17,12 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.history import build_history
 from console.watch.recording.location import find_recording_path
 from console.watch.recording.writer import RecordingWriter
-from plugins.memory import cluster_file
 from tests.change.action_cases import start_confirmed
 from tests.change.sharing.colleagues import CLUSTER, open_console
 from tests.cli.conftest import watchkeeper
 from tests.cluster.incidents.series import at, feed, kill
 from tests.cluster.pictures import AT, calm
+from tests.memory import cluster_file
 
 
 def test_stored_incidents_are_shown_and_a_damaged_recording_is_named(tmp_path: Path) -> None:

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import cluster_file, world
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file, world
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

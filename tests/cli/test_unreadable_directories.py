@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
-from plugins.memory import cluster_file
 from tests.cli.conftest import environment
+from tests.memory import cluster_file
 
 WITHOUT_ROOT_ACCESS = ("setpriv", "--bounding-set=-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
 

@@ -16,8 +16,8 @@ import pytest
 import plugins
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import WORLDS_BY_NAME
 from tests.compat.shared_runs import SHARED_DOCUMENTS_FILE, load_documents
+from tests.memory import WORLDS_BY_NAME
 
 RELEASED = Path(__file__).parent / "released"
 """`user` has the files that users write; each other directory has what one release has stored."""

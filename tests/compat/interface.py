@@ -156,7 +156,7 @@ def call(function: Any) -> Described:
 def plugin_settings() -> Iterator[tuple[str, Described]]:
     """What the cluster file may contain for each bundled plugin."""
     plugins = PluginLoader((find_bundled_dir("plugins"),))
-    for name in plugins.list_names():
+    for name in (name for name in plugins.list_names() if plugins.describe_origin(name) == "bundled"):
         for port in PORT_NAMES:
             try:
                 settings = plugins.load(name, port).Settings

@@ -19,10 +19,10 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import SharedDocument
 from console.session import Session
 from console.tui import last_state
-from plugins.memory import world
-from plugins.memory.lease import MemoryLease
 from tests.change.runbook.operator import Says, followed
 from tests.compat.shared_runs import SHARED_DOCUMENTS_FILE, load_documents, save_documents
+from tests.memory import world
+from tests.memory.lease import MemoryLease
 
 CLUSTER_FILE = Path("as-lab.toml")
 INCIDENT_DURATION_S = 3.0

@@ -6,7 +6,7 @@ from pathlib import Path
 import msgspec
 
 from console.ports.protocols import SharedDocument
-from plugins.memory import world
+from tests.memory import world
 
 SHARED_DOCUMENTS_FILE = "shared-documents.json"
 DOCUMENT_AGE = timedelta(hours=1)

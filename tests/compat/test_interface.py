@@ -9,7 +9,11 @@ from tests.compat.conftest import LAST_RELEASE, Command, read_released
 from tests.compat.interface import interface
 
 pytestmark = pytest.mark.virtual_time
-REMOVED = ["interface: commands: watchkeeper runbook resume: options: --unwind is gone"]
+MEMORY_PORTS = ("balancer", "disk", "facts", "failover", "health", "probe", "replica_set", "service", "shell", "size")
+REMOVED = [
+    "interface: commands: watchkeeper runbook resume: options: --unwind is gone",
+    *(f"interface: plugin settings: memory/{port} is gone" for port in MEMORY_PORTS),
+]
 """What the manual of the last release does not show, and the changelog names as removed."""
 
 

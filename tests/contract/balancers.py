@@ -25,7 +25,6 @@ from console.watch.instances.plugin_instances import PluginInstances
 from plugins.haproxy import HAProxy
 from plugins.haproxy.options import parse_version, supports_cookie
 from plugins.haproxy_dataplane import DataPlane
-from plugins.memory import cluster_file, world
 from plugins.nginx import Nginx
 from plugins.nginx_plus import NginxPlus
 from tests.conftest import RunningLab
@@ -37,6 +36,7 @@ from tests.contract.subject import Held, case, of
 from tests.live.haproxy import run_haproxy
 from tests.live.scheduling import ON_LAB
 from tests.live.sites.processes import short_folder
+from tests.memory import cluster_file, world
 
 SERVERS = ("app1", "app2", "app3")
 UNFINISHED_REQUEST = b"POST /unfinished HTTP/1.1\r\nHost: test\r\nContent-Length: 9\r\n\r\n"

@@ -16,7 +16,6 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Shells
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import cluster_file
 from tests.conftest import RunningLab
 from tests.contract.fake_vendors import docker, proxmox, systemd
 from tests.contract.fake_vendors.host import GIB
@@ -24,6 +23,7 @@ from tests.contract.libvirt import CONNECT, virsh
 from tests.contract.podman import NAME, podman
 from tests.contract.subject import Held, case
 from tests.live.scheduling import ON_LAB
+from tests.memory import cluster_file
 from tests.plugins.support.http_server import serving
 
 MIB = 2**20

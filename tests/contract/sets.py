@@ -16,11 +16,11 @@ from console.cluster.snapshot import MemberState
 from console.config.clusterfile import ClusterFile
 from console.ports.protocols import ExplainsLog, KeepsLease
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import cluster_file
 from tests.conftest import RunningLab
 from tests.contract.nodes import PLUGINS
 from tests.contract.subject import Held, case
 from tests.live.scheduling import ON_LAB, ON_OPEN_SET, share_in_group
+from tests.memory import cluster_file
 from tests.plugins.support.mongod_set import MongodSet, mongod_set, mongod_version
 
 Subjects = tuple[ReplicaSetFixture, LeaseFixture]

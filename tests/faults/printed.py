@@ -14,8 +14,8 @@ from click.testing import CliRunner
 
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
-from plugins.memory import WORLDS_BY_NAME, cluster_file
 from tests.faults.figure import Figure
+from tests.memory import WORLDS_BY_NAME, cluster_file
 
 SEQUENCES = (
     *("\x1b[31m", "\x1b[2J", "\x1b]0;title\x07", "\x1b]52;c;aGk=\x07", "\x1b]8;;x:y\x1b\\", "\x1bP0q\x1b\\", "\x1bc"),

@@ -12,13 +12,13 @@ from msgspec.structs import replace
 
 from console.change.journal import JOURNAL_FILE, verify_chain
 from console.cluster.fault_tolerance.impact import SafetyGrade
-from plugins.memory import World
 from tests.change.action_cases import complete
 from tests.change.memory_session import memory_session
 from tests.faults.disturber import Faults
 from tests.faults.judge import SEEN_AFTER_S, Judge
 from tests.faults.operators import records_in
 from tests.faults.random_operator import RAN, Operator
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

@@ -15,12 +15,12 @@ from console.change.values.plan import Plan
 from console.cli.contract.behaviour import poll_until
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
 from console.session import Session
-from plugins import memory
-from plugins.memory import world
+from tests import memory
 from tests.change.engine.runs import finish, reach, start_as_person
 from tests.change.memory_session import open_cluster_file
 from tests.live.persisting import Balancer
 from tests.live.sites.processes import short_folder
+from tests.memory import world
 from tests.plugins.support.dns_server import dns_server
 
 pytestmark = pytest.mark.live

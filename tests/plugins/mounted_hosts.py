@@ -7,7 +7,7 @@ from pathlib import Path
 
 from console import api
 from console.change.actions.nodes.instructions import format_copy
-from plugins.memory.nodes import MemoryShell
+from tests.memory.nodes import MemoryShell
 
 NOBODY = 65534
 AS_NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups")

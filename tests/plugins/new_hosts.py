@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from console import api
-from plugins.memory.nodes import MemoryShell
+from tests.memory.nodes import MemoryShell
 
 KEEPALIVED_PATH = "/etc/keepalived/keepalived.conf"
 KEEPALIVED_CONFIG = """vrrp_instance www {

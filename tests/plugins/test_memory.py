@@ -15,7 +15,7 @@ from console.ports import protocols
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused, Unclear
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins import memory
+from tests import memory
 
 pytestmark = pytest.mark.virtual_time
 

@@ -6,8 +6,8 @@ from console.cluster.snapshot import Backend, Health
 from console.cluster.views import BalancerView
 from console.ports.capabilities import UNSUPPORTED_REASON, mark_unsupported_backends
 from console.ports.plugins import Context
-from plugins.memory import MemoryBalancer
-from plugins.memory.views import make_balancer_view
+from tests.memory import MemoryBalancer
+from tests.memory.views import make_balancer_view
 
 VIEW = BalancerView(
     balancer="lb1", health=Health.UP, backends=("app", "web"), pools=(Backend(name="app", refuses_weights="static-rr"),)

@@ -11,6 +11,7 @@ import pytest
 
 from console.ports.interface import PROTOCOL_BY_PORT
 from console.ports.plugins import PORT_NAMES, PluginError, PluginLoader, find_bundled_dir
+from tests.memory.installation import INSTALLED_DIR
 
 CLASS = """\
 class Kiosk:
@@ -19,6 +20,11 @@ class Kiosk:
     async def look(self): ...
 """
 KIOSK = CLASS + "PROVIDES = {'health': Kiosk}\n"
+
+
+@pytest.fixture(autouse=True)
+def _uninstall_memory_plugin(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "path", [path for path in sys.path if path != INSTALLED_DIR])
 
 
 @pytest.fixture(autouse=True)

@@ -14,8 +14,8 @@ from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
 from console.ports.plugins import Context
 from plugins.keepalived import Keepalived
-from plugins.memory.election import VIRTUAL_ADDRESS, VrrpElection
 from tests.cluster.pictures import AT, BACKENDS, calm, with_backend, with_balancer
+from tests.memory.election import VIRTUAL_ADDRESS, VrrpElection
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver
 from tests.tui.fakes import StillSession, console_on

@@ -11,7 +11,7 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from console.tui.feed import SnapshotFeed
 from console.tui.widgets.table import Table
-from plugins.memory import cluster_file, world
+from tests.memory import cluster_file, world
 from tests.screens.approved import PICTURE_SIZE, Gallery, list_files, make_extension
 from tests.tui.driver import Driver, make_console
 from tests.tui.shortcuts import skip_unused_work

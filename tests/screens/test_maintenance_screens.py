@@ -11,8 +11,8 @@ from console.change.values.events import Event, EventKind
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import MemberState, ServiceState, Snapshot, SyncProgress
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState
-from plugins.memory.member_files import DEFAULT_DATA_DIRECTORY, DEFAULT_OPLOG, GIB, RENEWED_CERTIFICATE
 from tests.cluster.pictures import AT, calm, with_member
+from tests.memory.member_files import DEFAULT_DATA_DIRECTORY, DEFAULT_OPLOG, GIB, RENEWED_CERTIFICATE
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver
 from tests.tui.fakes import StillSession, console_on

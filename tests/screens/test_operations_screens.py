@@ -10,9 +10,9 @@ from console.change.values.events import Event, EventKind
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.cluster.pictures import AT, calm, with_member
 from tests.cluster.running import SLOW_QUERY, WRITE
+from tests.memory import WORLDS_BY_NAME, World
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver
 from tests.tui.fakes import StillSession, console_on

@@ -9,9 +9,9 @@ from console.tui.app import Console
 from console.tui.screens.interrupted import InterruptedRunsScreen
 from console.tui.screens.recovery import RecoveryDialog
 from console.tui.screens.text import TextScreen
-from plugins.memory import world
 from tests.change.engine.runs import finish, start_as_person, stop_after_step
 from tests.change.sharing.colleagues import CLUSTER, open_console
+from tests.memory import world
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver, drive, make_console
 

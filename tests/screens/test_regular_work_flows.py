@@ -10,9 +10,9 @@ import pytest
 from console.tui.feed import SnapshotFeed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.widgets.table import Table
-from plugins.memory import world
 from tests.change.runbook.regular_work import equip_plugins, install, list_ready_servers, open_site
 from tests.change.sharing.colleagues import CLUSTER
+from tests.memory import world
 from tests.screens.approved import Gallery
 from tests.screens.test_flows import press_keys
 from tests.screens.test_machine_patch_flow import confirm, wait_for_question

@@ -9,8 +9,6 @@ from console import api
 from console.presentation.card import list_causes
 from console.session import Session
 from plugins.keepalived.new_host import compare_hosts
-from plugins.memory import PROVIDES
-from plugins.memory.nodes import MemoryFailover
 from tests.change.replacement.site import (
     NEW_HOST,
     copy_balancer_files,
@@ -19,6 +17,8 @@ from tests.change.replacement.site import (
     make_guide,
     write_site,
 )
+from tests.memory import PROVIDES
+from tests.memory.nodes import MemoryFailover
 from tests.plugins.new_hosts import TwoHosts
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver, drive, make_console

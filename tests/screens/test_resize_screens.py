@@ -8,8 +8,8 @@ from msgspec.structs import replace
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Size, Snapshot
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
-from plugins.memory.member_files import DEFAULT_CACHE, DEFAULT_DISK, GIB
 from tests.cluster.pictures import calm, with_member, with_node
+from tests.memory.member_files import DEFAULT_CACHE, DEFAULT_DISK, GIB
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver
 from tests.tui.fakes import StillSession, console_on

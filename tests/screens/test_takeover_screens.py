@@ -6,8 +6,8 @@ import pytest
 
 from console.tui.app import Console
 from console.tui.screens.recovery import RunTakeoverDialog
-from plugins.memory import world
 from tests.change.sharing.colleagues import CLUSTER, kill_run, open_console, stop_patch, take_over
+from tests.memory import world
 from tests.screens.approved import Gallery
 from tests.tui.driver import Driver, drive, make_console
 

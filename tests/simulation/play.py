@@ -22,7 +22,7 @@ from console.cluster.findings import finding
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins import memory
+from tests import memory
 from tests.simulation import ports
 from tests.simulation.judge.claims import Violation
 from tests.simulation.operator.carelessness import try_dangerous_actions

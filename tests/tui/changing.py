@@ -8,9 +8,9 @@ from pathlib import Path
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation, Run
 from console.session import Session
-from plugins.memory import World, world
 from tests.change.engine.runs import DRAIN_ONLY
 from tests.change.memory_session import memory_session
+from tests.memory import World, world
 from tests.tui.driver import Driver, drive, make_console
 
 

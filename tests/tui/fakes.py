@@ -31,8 +31,8 @@ from console.watch.polling.inspector import Inspector
 from console.watch.polling.polling import Poller
 from console.watch.polling.readiness import ReadinessTester
 from console.watch.team.board import TeamBoard
-from plugins.memory import cluster_file
 from tests.cluster.pictures import with_verified_services
+from tests.memory import cluster_file
 from tests.tui.driver import Driver, drive, make_console
 from tests.tui.records import FixedJournal
 

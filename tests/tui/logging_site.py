@@ -10,9 +10,9 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.evidence import Evidence, Quote
 from console.ports.protocols import LogRequest
 from console.presentation.card import list_causes
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.cluster.logged import CAUSE, FAULT_AGE_S, make_site_logs
 from tests.cluster.pictures import AT, failing
+from tests.memory import WORLDS_BY_NAME, World
 from tests.tui.fakes import StillSession
 
 CENTURY_S = 100 * 365 * 86400.0

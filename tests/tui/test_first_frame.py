@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.tui.screens.dashboard.screen import Dashboard
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
+from tests.memory import cluster_file
 from tests.tui.driver import drive
 from tests.tui.fakes import never_connected
 

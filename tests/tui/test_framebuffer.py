@@ -17,8 +17,8 @@ from textual.geometry import Region
 from textual.strip import Strip
 
 from console.tui.terminal.framebuffer import FrameBuffer
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
+from tests.memory import cluster_file
 
 COLUMNS, LINES = 12, 3
 BRUSHES = ["", "bold", "reverse", "underline red", "green on blue", "bold #ffaf00 on #121212", "on #121212"]

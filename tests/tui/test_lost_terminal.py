@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import JOURNAL_FILE, Journal
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
+from tests.memory import cluster_file
 
 
 def has_runs(state: Path) -> bool:

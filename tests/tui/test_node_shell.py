@@ -14,9 +14,9 @@ from console.tui.app import Console
 from console.tui.replay.feed import ReplayFeed
 from console.tui.widgets.table import Table
 from console.web.server import LOGIN_ENV_VAR
-from plugins.memory.nodes import MemoryShells
 from tests.change.memory_session import memory_session
 from tests.change.new_nodes import open_without_spares
+from tests.memory.nodes import MemoryShells
 from tests.presentation.replay.failover import END_S, make_snapshot, record_failover
 from tests.tui.driver import drive, make_console
 from tests.tui.fakes import StillSession, opened

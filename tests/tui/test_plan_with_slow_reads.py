@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from console.change.planning.data_wait import MAX_WAIT_S
-from plugins.memory.balancer import MemoryBalancer, MemoryHealth
-from plugins.memory.lease import MemoryLease
-from plugins.memory.replica_set import MemoryReplicaSet
 from tests.change.memory_session import memory_session
+from tests.memory.balancer import MemoryBalancer, MemoryHealth
+from tests.memory.lease import MemoryLease
+from tests.memory.replica_set import MemoryReplicaSet
 from tests.tui.fakes import opened
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]

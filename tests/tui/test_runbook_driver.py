@@ -25,9 +25,9 @@ from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
 from console.tui.screens.text import QuestionDialog
 from console.tui.widgets.fields import ConfirmButton, ConfirmInput
-from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
+from tests.memory import World
 from tests.tui.driver import Driver, drive
 from tests.tui.fakes import console_on
 

@@ -10,8 +10,8 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.tui.screens.fleet import FleetScreen
 from console.tui.screens.node.actions import ActionMenu
 from console.watch.fleet import Fleet
-from plugins.memory import cluster_file
 from tests.cluster.pictures import calm
+from tests.memory import cluster_file
 from tests.tui.driver import drive
 from tests.tui.fakes import StillSession, console_on, opened
 

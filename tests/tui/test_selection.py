@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from console.cluster.snapshot import Admin, Health, MemberState, Size, Snapshot, SyncProgress
 from console.tui.screens.plan.screen import PlanScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
-from plugins.memory import cluster_file
 from tests.change.memory_session import open_cluster_file
 from tests.cluster.faults import healthy
 from tests.cluster.pictures import calm, primary_lost, with_member, with_pools, with_spares
+from tests.memory import cluster_file
 from tests.tui.driver import Driver, drive, make_console
 from tests.tui.fakes import GIB, StillSession, console_on, opened
 from tests.tui.records import journal

@@ -10,8 +10,8 @@ import pytest
 
 from console.change.journal import Journal
 from console.change.runbook.progress import list_runbook_runs
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 
@@ -60,7 +60,7 @@ main()
 """
 
 WITH_SESSIONS = """
-from plugins.memory import world
+from tests.memory import world
 world("w").set_sessions("app2", 2)
 from console.cli import main
 main()

@@ -11,8 +11,8 @@ import pyte
 import pytest
 
 from console.change.journal import Journal
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 
@@ -20,7 +20,7 @@ DRAWING_MUCH = """
 import sys
 from pathlib import Path
 from console.tui import app
-from plugins.memory import world
+from tests.memory import world
 ticks, app.TICK_INTERVAL_S = Path(sys.argv.pop(1)), 0.02
 world("w").set_sessions("app2", 2)
 def tick(self):

@@ -9,8 +9,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from plugins.memory import cluster_file
 from tests.live.terminal import Terminal
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 

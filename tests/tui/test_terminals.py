@@ -20,8 +20,8 @@ from console.tui.widgets.symbols import (
     MEMBER_STATE_SYMBOLS,
     SYMBOL_BY_STATUS_LEVEL,
 )
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 

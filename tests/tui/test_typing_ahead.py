@@ -12,8 +12,8 @@ from textual.events import Key
 from console.tui.terminal.app import CURSOR_POSITION_QUERY
 from console.tui.terminal.keys import AltKey, KeyParser
 from console.tui.widgets.fields import CONFIRM_DELAY_S
-from plugins.memory import cluster_file
 from tests.live.terminal import Terminal
+from tests.memory import cluster_file
 
 ESCAPE = "\x1b"
 POSITION_REPORT = "\x1b[1;1R"

@@ -17,8 +17,8 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.watch.fleet import ClusterStatus, Fleet, sort_worst_first
 from console.watch.monitor import Monitor
-from plugins.memory import cluster_file
 from tests.cluster.pictures import calm
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.virtual_time
 

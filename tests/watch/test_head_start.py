@@ -11,8 +11,8 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from console.watch.head_start import take_head_start
 from console.watch.polling.polling import RATE_SAMPLE_INTERVAL_S
-from plugins.memory import cluster_file, world
-from plugins.memory.balancer import MemoryBalancer
+from tests.memory import cluster_file, world
+from tests.memory.balancer import MemoryBalancer
 
 pytestmark = pytest.mark.virtual_time
 

@@ -9,7 +9,7 @@ from console.cluster.snapshot import Snapshot
 from console.watch.monitor import Events, Monitor
 from console.watch.polling.attention import IDLE_AFTER_S
 from console.watch.polling.polling import IDLE_METRICS_INTERVAL_S
-from plugins.memory import world
+from tests.memory import world
 from tests.watch.recording.consoles import make_file
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]

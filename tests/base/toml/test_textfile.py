@@ -16,8 +16,8 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.tui.keymap import KEYMAP_FILE, Keymap
 from console.tui.themes import read_theme
 from plugins.haproxy.discovery import ConfigReader as HAProxyConfig
-from plugins.memory import cluster_file
 from plugins.nginx.discovery import ConfigReader as NginxConfig
+from tests.memory import cluster_file
 
 TEXT = 'name = "zürich"\n# a comment\nport = 8080\n'
 SAVED = {

@@ -13,8 +13,8 @@ from console.cli.common.echo import echo_json
 from console.cluster.replication.primary import find_login_refusal
 from plugins._shared.http.settings import to_request_error
 from plugins.http import make_failed_health_view
-from plugins.memory.views import HEALTH_REASONS
 from tests.change.memory_session import memory_session
+from tests.memory.views import HEALTH_REASONS
 
 
 @pytest.mark.parametrize(

@@ -15,10 +15,10 @@ from console.cluster.snapshot.preparation import Corrections, NeededFile
 from console.ports.host_preparation import FileState
 from console.session import Session
 from console.watch.instances.plugin_instances import PluginFactory
-from plugins.memory import WORLDS_BY_NAME, World, cluster_file
-from plugins.memory.nodes import MemoryService, MemoryShells
-from plugins.memory.replica_set import MemoryReplicaSet
 from tests.change.memory_session import open_cluster_file
+from tests.memory import WORLDS_BY_NAME, World, cluster_file
+from tests.memory.nodes import MemoryService, MemoryShells
+from tests.memory.replica_set import MemoryReplicaSet
 
 CLUSTER = "prepared"
 KEY = b"the-key-of-the-peers"

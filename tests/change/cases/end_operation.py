@@ -1,8 +1,8 @@
 """Examples of `end-operation`."""
 
-from plugins.memory import World
 from tests.change.action_cases import ActionCase, Example
 from tests.cluster.running import SLOW_QUERY, WRITE
+from tests.memory import World
 
 
 def add_operations(world: World) -> None:

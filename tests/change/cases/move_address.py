@@ -2,9 +2,9 @@
 
 from collections.abc import Callable
 
-from plugins.memory import World
 from tests.change.action_cases import ActionCase, Example
 from tests.change.actions.balancers.pair import KILLED_IN_MEMORY
+from tests.memory import World
 
 Fault = Callable[[World], object]
 

@@ -4,11 +4,11 @@ from functools import partial
 from random import Random
 
 from console.cluster.snapshot import Admin, Snapshot
-from plugins.memory import World
-from plugins.memory.member_files import DEFAULT_CACHE
 from tests.change.action_cases import ActionCase, Example
 from tests.faults.killed_actions import Asked, Case, any_of, lasting, runs, servers
 from tests.faults.state import State
+from tests.memory import World
+from tests.memory.member_files import DEFAULT_CACHE
 
 MIB = 2**20
 

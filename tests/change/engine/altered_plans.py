@@ -18,8 +18,8 @@ from console.change.values.events import EventKind
 from console.change.values.operation import Wait
 from console.change.values.plan import Plan, Step
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import finish, reach
+from tests.memory import World
 
 ALWAYS = HasWeight(())
 WEIGHT_7 = HasWeight(((BackendServer("lb1", "app", "app2"), 7),))

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.memory_session import memory_session
+from tests.memory import WORLDS_BY_NAME, World
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ The short time in which a member does not seek election after its step-down is l
 from collections.abc import Collection
 
 from console.api import Admin
-from plugins.memory import World
+from tests.memory import World
 
 ELECTABLE_LAG_S = 10.0
 

@@ -8,9 +8,9 @@ from console.base.values.outcome import Outcome
 from console.change.journal import Journal, Record
 from console.change.operations.pools.persist_option import TEMPORARY
 from console.cluster.snapshot import Admin
-from plugins.memory import World
 from tests.change.engine.runs import YES, finished
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 
 @dataclass(frozen=True)

@@ -16,7 +16,7 @@ from console.change.values.events import Event, EventKind
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin, Hold
 from console.session import Session
-from plugins.memory import World
+from tests.memory import World
 
 YES = Confirmation("a test")
 NAMED = Confirmation("a test", "app2")

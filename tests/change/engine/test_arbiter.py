@@ -12,11 +12,11 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import finish, read_kinds, read_plan, start_as_person
 from tests.change.refusals import warned
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import NO_CONFIG
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

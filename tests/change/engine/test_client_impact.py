@@ -18,13 +18,13 @@ from console.cli.output.plan_text import print_event
 from console.cluster.snapshot import Traffic
 from console.presentation.plan_json import event_to_json
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.engine.altered_plans import make_step, start_steps
 from tests.change.engine.runs import NAMED, finish, measure_duration_s, reach, read_details
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time
 

@@ -16,8 +16,6 @@ from console.base.values.outcome import Outcome
 from console.change.engine.run_ender import suggest_way_out
 from console.presentation.card import present_card
 from console.session import Session
-from plugins.memory import MemoryProbe, MemoryService
-from plugins.memory.election import VIRTUAL_ADDRESS
 from tests.change.engine.runs import (
     before_each_record,
     finish,
@@ -32,6 +30,8 @@ from tests.change.engine.runs import (
 from tests.change.memory_session import memory_session, open_cluster_file
 from tests.change.repair.site import Site
 from tests.change.sharing.colleagues import collect_kills, open_console, take_over
+from tests.memory import MemoryProbe, MemoryService
+from tests.memory.election import VIRTUAL_ADDRESS
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

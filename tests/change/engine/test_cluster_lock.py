@@ -21,7 +21,6 @@ from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin, Lease, SetChange
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.altered_plans import make_step, start_steps
 from tests.change.engine.runs import (
     DRAIN_ONLY,
@@ -36,6 +35,7 @@ from tests.change.engine.runs import (
     start_as_person,
 )
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

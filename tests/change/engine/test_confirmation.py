@@ -10,11 +10,11 @@ from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation, Run
 from console.change.values.events import EventKind
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import start_confirmed
 from tests.change.engine.runs import reach
 from tests.change.memory_session import memory_session
 from tests.change.sharing.colleagues import CLUSTER, kill_run, open_console, take_over
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -19,10 +19,10 @@ from console.change.planning.registry import ACTIONS
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import Example, load_case
 from tests.change.engine.fatal_losses import count_fatal_losses, list_servers
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

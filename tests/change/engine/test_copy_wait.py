@@ -24,11 +24,11 @@ from console.change.values.proof import ProofResult
 from console.cli.commands.change import follow_run
 from console.ports.protocols import Unclear
 from console.session import Session
-from plugins.memory import World
-from plugins.memory import world as find_world
 from tests.change.engine.runs import add_hold, finish, reach, read_kinds, read_plan, recover_as_person, start_as_person
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console, take_over
+from tests.memory import World
+from tests.memory import world as find_world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -11,10 +11,10 @@ from console.change.values.action import ParameterValue
 from console.cluster.snapshot.member_clients import ConnectedClient, OpenRead
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
 from tests.change.actions.maintenance.planning import make_plan
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.refusals import warned
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.1)
 

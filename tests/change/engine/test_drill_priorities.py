@@ -7,10 +7,10 @@ import pytest
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import NO_CONFIG
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

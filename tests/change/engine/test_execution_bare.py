@@ -7,9 +7,9 @@ import pytest
 from console.base.values.outcome import Outcome
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import YES, finished
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -9,9 +9,9 @@ from console.change.operations.pools.proofs import HasAdminState
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import YES, fill_disk, finish, finished, interrupt, read_details
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -15,9 +15,9 @@ from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import YES, finish, finished, last, recover_as_person, start_as_person
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

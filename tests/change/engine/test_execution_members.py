@@ -12,10 +12,10 @@ from console.change.engine.run import Confirmation, Run
 from console.change.values.events import EventKind
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.replica_set import MemoryReplicaSet
 from tests.change.engine.runs import finished, last
 from tests.change.memory_session import memory_session
+from tests.memory import World
+from tests.memory.replica_set import MemoryReplicaSet
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

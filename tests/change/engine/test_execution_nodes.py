@@ -15,8 +15,8 @@ from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin, Health, Size
 from console.cluster.views import HealthView
 from console.session import Session
-from plugins.memory import World
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -13,10 +13,10 @@ from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import Example, parametrize_examples, start_confirmed
 from tests.change.engine.runs import DRAIN_ONLY, YES, finished, last
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -12,9 +12,9 @@ from console.change.journal import Journal, Record
 from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.engine.runs import YES
 from tests.change.memory_session import memory_session
+from tests.memory import WORLDS_BY_NAME, World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

@@ -13,9 +13,9 @@ from console.change.engine.run import Confirmation
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import YES, finish, interrupt, reach, read_plan, start_as_person
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

@@ -19,7 +19,6 @@ from console.cluster.snapshot.cluster import PlannedStop
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.nodes import present_node
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import start_confirmed
 from tests.change.engine.altered_plans import alter_plan, make_step, start_plan, start_steps, stop_after
 from tests.change.engine.runs import (
@@ -34,6 +33,7 @@ from tests.change.engine.runs import (
     start_as_person,
 )
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

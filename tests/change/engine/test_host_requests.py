@@ -15,7 +15,7 @@ from console import api
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
 from console.session import Session
-from plugins import memory
+from tests import memory
 from tests.change.failing_plugins import Host, make_file_with_shell
 
 pytestmark = pytest.mark.virtual_time

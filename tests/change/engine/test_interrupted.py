@@ -17,11 +17,11 @@ from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin, Hold
 from console.cluster.snapshot.questions import StartQuestion
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, World
-from plugins.memory.lease import MemoryLease
 from tests.change.engine.interrupted_runs import Whole, sent, tell, whole, written
 from tests.change.engine.runs import YES, finished, last
 from tests.change.memory_session import memory_session
+from tests.memory import WORLDS_BY_NAME, World
+from tests.memory.lease import MemoryLease
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -11,7 +11,7 @@ import pytest
 from console.base.system.waiting import wait_until
 from console.change.engine.lease import HeldLease, LeaseTaken
 from console.ports.protocols import LeaseState, Refused, Unclear
-from plugins.memory.lease import LeaseStore, MemoryLease
+from tests.memory.lease import LeaseStore, MemoryLease
 
 pytestmark = pytest.mark.virtual_time
 

@@ -15,9 +15,9 @@ from console.change.values.operation import Operation, Wait
 from console.cluster.snapshot import Admin
 from console.session import Session
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import World
 from tests.change.engine.runs import NAMED, YES, before_each_record, confirm_as_person, finish, finished
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

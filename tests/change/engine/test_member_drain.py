@@ -13,8 +13,8 @@ from console.change.values.plan import Plan
 from console.cluster.snapshot.open_writes import OpenWrite, OpenWrites, WriteKind
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import confirm_as_person, finish, reach, read_plan, start_as_person
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.1)
 

@@ -7,9 +7,9 @@ from msgspec.structs import replace
 
 from console.change.engine.move_watch import MoveWatch
 from console.cluster.snapshot import Fault, Route
-from plugins.memory.election import VIRTUAL_ADDRESS
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import with_balancer
+from tests.memory.election import VIRTUAL_ADDRESS
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

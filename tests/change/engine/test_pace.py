@@ -19,10 +19,10 @@ from console.cluster.snapshot.questions import StopQuestion
 from console.ports.protocols import Refused
 from console.session import Session
 from console.watch.polling.polling import REFRESH_TIMEOUT_S
-from plugins.memory.world import STICKY_BY_BACKEND
 from tests.change.engine.runs import NAMED, reach, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
+from tests.memory.world import STICKY_BY_BACKEND
 
 pytestmark = pytest.mark.virtual_time
 

@@ -12,8 +12,6 @@ from console.change.engine.run import Confirmation
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.world import MemoryPort
 from tests.change.action_cases import start_confirmed
 from tests.change.engine.altered_plans import alter_plan, make_step, make_wait, start_plan, start_steps
 from tests.change.engine.runs import (
@@ -29,6 +27,8 @@ from tests.change.engine.runs import (
     start_as_person,
 )
 from tests.change.memory_session import memory_session
+from tests.memory import World
+from tests.memory.world import MemoryPort
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

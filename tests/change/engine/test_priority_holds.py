@@ -6,11 +6,11 @@ import pytest
 
 from console.base.values.outcome import Outcome
 from console.cluster.snapshot.cluster import PriorityHold
-from plugins.memory.lease import MemoryLease
 from tests.change.actions.members.test_elections import prefer_db1
 from tests.change.engine.runs import finish
 from tests.change.engine.test_execution_members import start
 from tests.change.memory_session import memory_session
+from tests.memory.lease import MemoryLease
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 
@@ -22,7 +22,7 @@ class OlderLease(MemoryLease):
 
 @pytest.fixture(autouse=True)
 def older_plugin(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.memory.replica_set.MemoryLease", OlderLease)
+    monkeypatch.setattr("tests.memory.replica_set.MemoryLease", OlderLease)
 
 
 async def test_no_priority_is_lowered_without_its_record(tmp_path: Path) -> None:

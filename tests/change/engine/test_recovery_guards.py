@@ -11,9 +11,9 @@ from console.change.engine.run import Confirmation
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import add_hold, fill_disk, finish, recover_as_person, start_as_person, stop_after_step
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.25)]
 

@@ -12,8 +12,8 @@ import pytest
 from console.base.values.outcome import Outcome
 from console.cluster.snapshot import Admin, AnswerCounters
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import finish, start_as_person
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

@@ -17,11 +17,11 @@ from console.change.values.plan import PlanError
 from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.engine.altered_plans import ALWAYS, make_step, make_wait, start_steps, stop_after
 from tests.change.engine.runs import NAMED, YES, fill_disk, finish, finished, interrupt, reach, read_details
 from tests.change.memory_session import memory_session
 from tests.change.sharing.colleagues import open_console, take_over
+from tests.memory import WORLDS_BY_NAME, World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

@@ -10,9 +10,9 @@ from console.base.values.outcome import Outcome
 from console.cli.commands.change import follow_run
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import NAMED, finish, reach, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

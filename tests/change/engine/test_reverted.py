@@ -7,9 +7,9 @@ import pytest
 
 from console.base.values.outcome import Outcome
 from console.cluster.snapshot import Admin
-from plugins.memory import World
 from tests.change.engine.runs import YES
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time
 

@@ -11,7 +11,6 @@ from console.change.operations.nodes.operations import StartOrStopService
 from console.change.values.operation import Operation
 from console.cluster.snapshot.activity import Effect
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.altered_plans import (
     ALWAYS,
     START,
@@ -26,6 +25,7 @@ from tests.change.engine.altered_plans import (
     stop_after,
 )
 from tests.change.engine.runs import YES, finish, finished, last, measure_duration_s, reach, read_kinds
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

@@ -16,11 +16,11 @@ from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Unclear
 from console.presentation.history import _present_steps
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.lease import LeaseStore, MemoryLease
 from tests.change.engine.altered_plans import ALWAYS, get_weight, make_step, make_wait, start_steps
 from tests.change.engine.runs import before_each_record, finish
 from tests.change.memory_session import memory_session
+from tests.memory import World
+from tests.memory.lease import LeaseStore, MemoryLease
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 
@@ -86,7 +86,7 @@ async def test_a_store_without_the_joined_request_gets_two(
 ) -> None:
     methods = {name: value for name, value in vars(MemoryLease).items() if callable(value)}
     del methods["renew_with_document"]
-    monkeypatch.setattr("plugins.memory.replica_set.MemoryLease", type("ReleasedLease", (), methods))
+    monkeypatch.setattr("tests.memory.replica_set.MemoryLease", type("ReleasedLease", (), methods))
     async with memory_session(tmp_path) as (session, _):
         assert await list_requests_of_steps(session, requests, make_step()) == ["write_document", "renew"]
 

@@ -7,9 +7,9 @@ import pytest
 
 from console.api import Admin, PoolMember, Refused, SavedState, Unclear
 from console.base.values.outcome import Outcome
-from plugins.memory import PROVIDES, MemoryBalancer
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.memory_session import memory_session
+from tests.memory import PROVIDES, MemoryBalancer
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

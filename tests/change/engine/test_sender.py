@@ -13,8 +13,6 @@ from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Refused, Unclear
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, World
-from plugins.memory.lease import MemoryLease
 from tests.change.engine.altered_plans import (
     ALWAYS,
     STOP,
@@ -27,6 +25,8 @@ from tests.change.engine.altered_plans import (
 )
 from tests.change.engine.runs import YES, finish, finished, reach, read_details
 from tests.change.sharing.colleagues import open_console, take_over
+from tests.memory import WORLDS_BY_NAME, World
+from tests.memory.lease import MemoryLease
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

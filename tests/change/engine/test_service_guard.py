@@ -23,7 +23,6 @@ from console.cli.commands.change import follow_run
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import Admin, AnswerCounters, Health, ServiceState, SuccessState
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.altered_plans import (
     ALWAYS,
     WEIGHT_7,
@@ -35,6 +34,7 @@ from tests.change.engine.altered_plans import (
 )
 from tests.change.engine.runs import NAMED, finish, measure_duration_s, reach, start_as_person
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

@@ -13,7 +13,6 @@ from console.base.values.outcome import Outcome
 from console.change.operations.members.shutdown_wait import SHORT_WAIT_S
 from console.ports.protocols import Refused, Unclear
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import (
     before_each_record,
     fill_disk,
@@ -24,6 +23,7 @@ from tests.change.engine.runs import (
     start_as_person,
 )
 from tests.change.engine.test_dependent_clients import BILLING, EXPORT
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.1)
 

@@ -13,10 +13,10 @@ from console.change.runbook.operator import Answer, StageQuestion
 from console.change.values.events import EventKind
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import YES, finished, reach
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed, told
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -16,7 +16,6 @@ from console.change.values.operation import Wait
 from console.change.values.proof import ProofResult
 from console.cluster.snapshot import Snapshot
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.altered_plans import (
     ALWAYS,
     START,
@@ -30,6 +29,7 @@ from tests.change.engine.altered_plans import (
     stop_after,
 )
 from tests.change.engine.runs import YES, finish, finished, measure_duration_s, reach, read_details
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.thorough]
 

@@ -11,9 +11,9 @@ from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.session import Session
 from console.watch.monitor import Monitor
-from plugins.memory import World
 from tests.change.engine.runs import finish, reach, recover_as_person, start_as_person, stop_after_step
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.25)]
 

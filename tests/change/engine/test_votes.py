@@ -7,8 +7,8 @@ import pytest
 
 from console.change.planning.planner import find_reversal
 from console.session import Session
-from plugins.memory import World
 from tests.change.engine.runs import finish, read_plan, recover_as_person, start_as_person, stop_after_step
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

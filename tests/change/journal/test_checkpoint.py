@@ -18,8 +18,8 @@ from console.change.journal import Journal, checkpoint, export_records, find_con
 from console.change.journal.run_state import list_unfinished_runs
 from console.change.runbook.progress import list_runbook_runs, read_change_records, read_progress
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
-from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies, repeat_run
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.thorough
 

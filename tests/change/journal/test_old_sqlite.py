@@ -11,8 +11,8 @@ import pytest
 
 from console.change.journal import JOURNAL_FILE, Journal
 from console.change.journal.database import CREATE_TABLE_SQL
-from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies
+from tests.memory import cluster_file
 
 LIBRARY = os.environ.get("OLD_SQLITE", "")
 

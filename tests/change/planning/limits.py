@@ -12,7 +12,6 @@ from console.cluster.snapshot import Health, Snapshot
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import cluster_file
 from tests.cluster.pictures import (
     calm,
     with_balancer,
@@ -23,6 +22,7 @@ from tests.cluster.pictures import (
     with_spare_server,
 )
 from tests.cluster.replica_sets import with_lost
+from tests.memory import cluster_file
 
 CALM = with_spare(calm())
 ALONE = with_lost(with_lost(CALM, "db1"), "db3")

@@ -12,8 +12,8 @@ from console.change.engine.run import Confirmation
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.presentation.short_plan import present_short_plan
 from console.session import Session
-from plugins.memory import world
 from tests.change.memory_session import memory_session
+from tests.memory import world
 
 pytestmark = pytest.mark.virtual_time
 

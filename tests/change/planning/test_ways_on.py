@@ -14,9 +14,9 @@ from console.change.planning.registry import ACTIONS
 from console.change.values.plan import Check, Plan, PlanError
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import load_case, read_all
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 Command = tuple[str, str]
 """An action and its target."""

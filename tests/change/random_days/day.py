@@ -17,8 +17,8 @@ from console.cluster.snapshot import Admin
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import cluster_file, world
 from tests.change.engine.runs import confirm_as_person
+from tests.memory import cluster_file, world
 
 CLUSTER = "shop"
 SERVERS = ("app1", "app2", "app3")

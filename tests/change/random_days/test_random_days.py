@@ -24,8 +24,8 @@ from console.change.planning.rules.team import HOLDS_CHECK_NAME
 from console.change.values.events import EventKind
 from console.change.values.operation import Operation
 from console.change.values.plan import Plan, PlanError
-from plugins.memory import World
 from tests.change.random_days.day import CLUSTER, Command, Day, read_plan
+from tests.memory import World
 from tests.virtual_time import TASK_FACTORIES
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.timeout(600)]

@@ -14,8 +14,8 @@ from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import World, cluster_file, world
-from plugins.memory.election import VIRTUAL_ADDRESS
+from tests.memory import World, cluster_file, world
+from tests.memory.election import VIRTUAL_ADDRESS
 
 SERVERS = ("app1", "app2", "app3")
 CACHE_ERROR = "file_put_contents(/var/www/var/cache/prod/permissions.meta): Failed to open stream: Permission denied"

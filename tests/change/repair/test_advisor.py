@@ -20,10 +20,10 @@ from console.cluster.snapshot import Health
 from console.presentation.card import list_causes, present_card
 from console.presentation.status_json import finding_to_json
 from console.session import Session
-from plugins.memory import SPARE_MEMBERS
 from tests.change.action_cases import start_confirmed
 from tests.change.memory_session import memory_session
 from tests.change.repair.site import SERVERS, Site
+from tests.memory import SPARE_MEMBERS
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -13,12 +13,12 @@ from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.presentation.card import present_card
 from console.session import Session
 from console.watch.polling.starvation import StallDetector
-from plugins.memory.election import VIRTUAL_ADDRESS
-from plugins.memory.nodes import MemoryProbe
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.repair.card_follower import CardFollower
 from tests.change.repair.site import Site
+from tests.memory.election import VIRTUAL_ADDRESS
+from tests.memory.nodes import MemoryProbe
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from console import api
 from console.presentation.card import present_card
-from plugins.memory import MemoryService
 from tests.change.engine.runs import finished, read_plan, start_as_person
 from tests.change.repair.site import Site
+from tests.memory import MemoryService
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

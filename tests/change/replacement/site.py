@@ -14,10 +14,10 @@ from console.change.replacement.machines import define_replacement
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, cluster_file, world
-from plugins.memory.election import DEFAULT_VIRTUAL_ROUTER
-from plugins.memory.members import make_empty_spare
-from plugins.memory.world import Balancer
+from tests.memory import WORLDS_BY_NAME, cluster_file, world
+from tests.memory.election import DEFAULT_VIRTUAL_ROUTER
+from tests.memory.members import make_empty_spare
+from tests.memory.world import Balancer
 
 NEW_HOST = "pw4=pw4"
 """With an address, no name is looked up."""

@@ -15,10 +15,10 @@ from console.cluster.snapshot import Admin
 from console.presentation.card import list_causes
 from console.presentation.replacement import describe_enter, present_next_step, present_steps
 from console.session import Session
-from plugins.memory import PROVIDES, MemoryBalancer, world
 from tests.change.new_nodes import open_without_spares
 from tests.change.replacement.site import NEW_HOST, cut_power_of_pw1, do_step, make_guide, open_site
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE
+from tests.memory import PROVIDES, MemoryBalancer, world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -10,10 +10,10 @@ from console.change.journal import list_past_changes
 from console.change.planning.registry import find_action
 from console.change.values.plan import PlanError
 from console.presentation.card import list_causes
-from plugins.memory import world
 from tests.change.memory_session import memory_session
 from tests.change.replacement.site import cut_power_of_pw1, make_guide, open_site
 from tests.change.replacement.test_guide import follow
+from tests.memory import world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -19,9 +19,9 @@ from console.ports.protocols import Refused
 from console.ports.protocols.commands import Command
 from plugins._commands.port import Commands
 from plugins._shared.host.local import LocalShell
-from plugins.memory import world
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE, REBOOT_S, power_off, power_on
 from tests.change.sharing.colleagues import CLUSTER
+from tests.memory import world
 
 PORT_FACTORY = "console.watch.instances.plugin_instances.make_command_port"
 COMMAND_S = 5.0

@@ -14,8 +14,8 @@ from console.change.runbook import Runbook
 from console.cluster.snapshot.file_comparison import FileRights
 from console.ports.host_preparation import FilePlace, FileState
 from console.watch.instances.plugin_instances import PluginFactory
-from plugins.memory.nodes import MemoryService, MemoryShells
 from tests.change.runbook.commands import SimulatedHosts, simulate_hosts
+from tests.memory.nodes import MemoryService, MemoryShells
 
 GUIDE = Path(__file__).parents[3] / "docs" / "how-to" / "write-a-runbook.md"
 [EXAMPLE] = re.findall(r"```toml\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)

@@ -19,12 +19,12 @@ from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import Operator, RunbookEvent, StageTask
 from console.session import Session
 from plugins._shared.http.chain_check import find_chain_defect
-from plugins.memory import PROVIDES, MemoryBalancer, World, world
-from plugins.memory.nodes import MemoryProbe, MemoryService
-from plugins.memory.world import APP_SERVER_NAMES, BALANCERS, MemoryPort
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
 from tests.live.sites.certificates import Authority
+from tests.memory import PROVIDES, MemoryBalancer, World, world
+from tests.memory.nodes import MemoryProbe, MemoryService
+from tests.memory.world import APP_SERVER_NAMES, BALANCERS, MemoryPort
 from tests.plugins.support.site_certificates import offer, split_pem
 
 UPDATE = "update-with-downtime"

@@ -15,9 +15,9 @@ from console.change.runbook.library import adapt_to_machines, load_runbook
 from console.change.runbook.operator import Answer, Operator, RunbookEvent, StageQuestion, StageTask
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import PROVIDES, MemoryHostFacts, MemoryShells, world
 from tests.change.runbook.operator import Says
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
+from tests.memory import PROVIDES, MemoryHostFacts, MemoryShells, world
 
 NODES_BY_MACHINE = {"pw1": {"lb1", "app1", "db1"}, "pw2": {"lb2", "app2", "db2"}, "pw3": {"app3", "db3"}}
 REBOOT_S = 6

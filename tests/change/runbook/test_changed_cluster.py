@@ -16,10 +16,10 @@ from console.change.runbook.progress import get_runbook_run
 from console.change.values.plan import PlanError
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.examples import DRAINS, TEXT, VALUES
 from tests.change.runbook.operator import Says, assert_only_manual_work_remains, begun, followed, told
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

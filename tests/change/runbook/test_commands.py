@@ -21,11 +21,11 @@ from console.cluster.snapshot import Admin, Health
 from console.cluster.snapshot.bypass import Bypass
 from console.ports.protocols import Unclear
 from console.session import Session
-from plugins.memory import world
 from tests.change.action_cases import read_all
 from tests.change.runbook.commands import COMMAND_S, INSTALL, SimulatedHosts, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed, told
 from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console, take_over
+from tests.memory import world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -11,10 +11,10 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion
 from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.snapshot import Admin
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
 from tests.change.sharing.colleagues import CLUSTER, open_console, take_over
+from tests.memory import WORLDS_BY_NAME, World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -17,12 +17,12 @@ from console.change.sharing.content import PlanInput, compress_json, decompress_
 from console.cluster.snapshot import Admin
 from console.presentation.runbooks import present_files
 from console.session import Session
-from plugins.memory import world
-from plugins.memory.balancer import MemoryHealth
-from plugins.memory.nodes import MemoryService
 from tests.change.runbook.deployed_files import EXAMPLE, NEW, OLD, SERVERS, DeployedFiles, simulate_files, write_example
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console, take_over
+from tests.memory import world
+from tests.memory.balancer import MemoryHealth
+from tests.memory.nodes import MemoryService
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

@@ -14,7 +14,6 @@ from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.verdict.next_step import suggest_next_step
 from console.cluster.verdict.verdict import Condition, assess_cluster
-from plugins.memory import world
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.regular_work import (
     UPDATE,
@@ -29,6 +28,7 @@ from tests.change.runbook.regular_work import (
     start_runbook,
 )
 from tests.change.sharing.colleagues import CLUSTER
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

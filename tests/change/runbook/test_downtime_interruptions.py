@@ -15,8 +15,6 @@ from console.cli.commands.runbook_run import GivenAnswers, TerminalOperator
 from console.cluster.routing.downtime import is_in_downtime
 from console.presentation.card import present_card
 from console.session import Session
-from plugins.memory import World, world
-from plugins.memory.balancer import MemoryBalancer
 from tests.change.engine.runs import finish, finished, last, read_plan, start_as_person
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.regular_work import (
@@ -39,6 +37,8 @@ from tests.change.runbook.test_downtime_state import (
     set_on_socket,
 )
 from tests.change.sharing.colleagues import CLUSTER
+from tests.memory import World, world
+from tests.memory.balancer import MemoryBalancer
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -15,7 +15,6 @@ from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.routing.downtime import is_in_downtime
 from console.presentation.card import present_card
 from console.session import Session
-from plugins.memory import World, world
 from tests.change.engine.runs import finish, read_plan, start_as_person
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.regular_work import (
@@ -30,6 +29,7 @@ from tests.change.runbook.regular_work import (
     start_runbook,
 )
 from tests.change.sharing.colleagues import CLUSTER
+from tests.memory import World, world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -8,10 +8,10 @@ from console.cluster.snapshot.machines import find_machine
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import cluster_file, world
 from tests.change.runbook.operator import followed
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE, Rebooter, identify_machines, power_off, start_patch
 from tests.change.sharing.colleagues import CLUSTER, open_console
+from tests.memory import cluster_file, world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

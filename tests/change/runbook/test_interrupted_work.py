@@ -7,10 +7,10 @@ import pytest
 
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import RunbookEvent, StageTask
-from plugins.memory import world
 from tests.change.runbook import regular_work as work
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.sharing.colleagues import CLUSTER, collect_kills_between_commands, take_over
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough, pytest.mark.timeout(600)]
 

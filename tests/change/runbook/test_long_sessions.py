@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 
 from console.change import runbook
-from plugins.memory import cluster_file
-from plugins.memory.world import WORLDS_BY_NAME, World
 from tests.change.memory_session import open_cluster_file
 from tests.change.runbook.operator import Says, begun, followed
+from tests.memory import cluster_file
+from tests.memory.world import WORLDS_BY_NAME, World
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

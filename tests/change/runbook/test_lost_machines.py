@@ -10,12 +10,12 @@ from console.change.runbook.library import load_runbook
 from console.change.runbook.new_hosts import propose_new_hosts
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion
 from console.cluster.snapshot import Health
-from plugins.memory import WORLDS_BY_NAME
 from tests.change.memory_session import memory_session
 from tests.change.new_nodes import open_without_spares
 from tests.change.runbook.operator import followed
 from tests.cluster.pictures import with_server
 from tests.cluster.small_site import NO_ANSWER, make_small_site, switch_off
+from tests.memory import WORLDS_BY_NAME
 from tests.tui.driver import drive
 from tests.tui.fakes import console_on
 

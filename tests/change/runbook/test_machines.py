@@ -13,7 +13,6 @@ from console.change.runbook.operator import StageTask
 from console.cluster.findings.steps import UNREPAIRED_CODE
 from console.cluster.snapshot import Severity
 from console.presentation.card import list_causes
-from plugins.memory import world
 from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.runbook.operator import Says, assert_only_manual_work_remains, followed, told
 from tests.change.runbook.shared_machines import (
@@ -28,6 +27,7 @@ from tests.change.runbook.shared_machines import (
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, collect_kills, take_over
 from tests.cluster.pictures import calm
 from tests.cluster.small_site import make_small_site
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

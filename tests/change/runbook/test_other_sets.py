@@ -10,11 +10,11 @@ from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
 from console.cluster.views import MemberConfig
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
-from plugins.memory import World, world
-from plugins.memory.members import to_member_address, to_member_name
 from tests.change.actions.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
+from tests.memory import World, world
+from tests.memory.members import to_member_address, to_member_name
 
 pytestmark = [pytest.mark.virtual_time(step_s=2.0), pytest.mark.thorough]
 

@@ -19,12 +19,12 @@ from console.ports.protocols.commands import Command
 from console.ports.protocols.reboot import Kernels
 from console.presentation.records import summarize_change
 from console.session import Session
-from plugins.memory import world
 from tests.change.runbook.commands import PROPOSED, SimulatedHosts, simulate_hosts
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE, REBOOT_S, list_leftovers, open_site
 from tests.change.runbook.test_commands import stop_during_command
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -23,10 +23,10 @@ from console.ports.protocols import Refused
 from console.ports.protocols.commands import SHELL_PROGRAM, Command
 from plugins._commands.facts import CUT_LINE_NOTE
 from plugins._commands.port import Commands
-from plugins.memory import world
 from tests.change.runbook.commands import make_command, make_local_port
 from tests.change.runbook.operator import Says, begun, followed
 from tests.change.sharing.colleagues import CLUSTER, open_console
+from tests.memory import world
 
 pytestmark = pytest.mark.thorough
 

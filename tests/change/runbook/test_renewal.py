@@ -8,7 +8,6 @@ from console.change.runbook.certificates import check_new_files
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import Answer, StageQuestion, StageTask
 from console.cluster.snapshot.questions import CertificateFilesQuestion
-from plugins.memory import world
 from tests.change.runbook.operator import Says, followed
 from tests.change.runbook.regular_work import (
     RENEWAL,
@@ -23,6 +22,7 @@ from tests.change.runbook.regular_work import (
     start_runbook,
 )
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

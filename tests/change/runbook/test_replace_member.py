@@ -12,9 +12,9 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.cluster.views import MemberConfig
 from console.session import Session
-from plugins.memory.world import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
+from tests.memory.world import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -17,12 +17,12 @@ from console.cluster.snapshot import Admin, Health
 from console.cluster.snapshot.node import ServicePart
 from console.cluster.views import HealthView, ServiceView
 from console.ports.protocols.commands import Command
-from plugins.memory.balancer import MemoryHealth
-from plugins.memory.nodes import MemoryService
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.runbook.commands import INSTALL, SimulatedHosts, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed
+from tests.memory.balancer import MemoryHealth
+from tests.memory.nodes import MemoryService
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

@@ -17,10 +17,10 @@ from console.change.runbook.target import describe_target
 from console.cluster.snapshot import Admin, Health
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.session import Session
-from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, assert_only_manual_work_remains, followed, told
 from tests.cluster.pictures import calm
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

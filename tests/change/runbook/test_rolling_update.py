@@ -9,11 +9,11 @@ import pytest
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.inspection import ApplicationStart
 from console.ports.protocols import Refused
-from plugins.memory import world
 from tests.change.runbook.commands import simulate_hosts
 from tests.change.runbook.operator import Says, followed
 from tests.change.runbook.test_patch_night import confirm_once
 from tests.change.sharing.colleagues import CLUSTER, open_console
+from tests.memory import world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -6,10 +6,10 @@ import pytest
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.execution import RunbookRun
-from plugins.memory import cluster_file, world
 from tests.change.memory_session import memory_session, open_cluster_file
 from tests.change.runbook.examples import bundled
 from tests.change.runbook.operator import Says, begun, followed, told
+from tests.memory import cluster_file, world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

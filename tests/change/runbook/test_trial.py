@@ -9,8 +9,6 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
 from console.change.runbook.report_reader import read_report
 from console.cluster.snapshot import Admin
-from plugins.memory import World
-from plugins.memory import world as find_world
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
@@ -18,6 +16,8 @@ from tests.change.runbook.commands import INSTALL, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed, told
 from tests.change.runbook.test_commands import install_runbook
 from tests.change.sharing.colleagues import CLUSTER, open_console, take_over
+from tests.memory import World
+from tests.memory import world as find_world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

@@ -22,7 +22,6 @@ from console.ports.protocols.commands import Command
 from console.ports.protocols.reboot import Kernels
 from console.presentation.runbooks import list_dry_run_warnings, present_hosts
 from console.session import Session
-from plugins.memory import world
 from tests.change.runbook.commands import PROPOSED, SimulatedHosts, find_machine, simulate_hosts
 from tests.change.runbook.operator import Says, followed, told
 from tests.change.runbook.shared_machines import (
@@ -36,6 +35,7 @@ from tests.change.runbook.shared_machines import (
 from tests.change.runbook.test_commands import stop_during_command
 from tests.change.runbook.test_patch_night import confirm_once, install_kernel
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough, pytest.mark.timeout(600)]
 

@@ -11,9 +11,9 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused
 from console.watch.instances.url_check import resolve_url
-from plugins.memory import cluster_file
 from tests.change.runbook.operator import Says, begun, followed
 from tests.change.sharing.colleagues import open_console
+from tests.memory import cluster_file
 
 RUNBOOK = 'title = "t"\npurpose = "p"\n[[stages]]\nname = "s"\ncheck = "the URL answers"\n'
 HEALTH = '[health]\nplugin = "http"\nport = 8080\npath = "/health"\nhost = "shop.example"'

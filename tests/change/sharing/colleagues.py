@@ -18,9 +18,9 @@ from console.change.takeover.transfer import Takeover
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import WORLDS_BY_NAME, World, cluster_file, world
 from tests.change.action_cases import read_all, start_confirmed
 from tests.change.runbook.operator import Says, followed
+from tests.memory import WORLDS_BY_NAME, World, cluster_file, world
 
 CLUSTER = "shop"
 DATA_PATH = '\n[roles.member]\ndata_path = "/var/lib/mongodb"\n'

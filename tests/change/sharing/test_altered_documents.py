@@ -20,9 +20,9 @@ from console.change.sharing.content import (
 from console.change.sharing.packing import VERSION_LINE, ZSTD_MAGIC, unpack_content
 from console.change.takeover.transfer import TakeoverRefused
 from console.watch.team.summaries import compute_digest, decode_summary, encode_summary
-from plugins.memory import world
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import CLUSTER, kill_run, open_console, stop_patch, take_over
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

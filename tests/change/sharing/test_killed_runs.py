@@ -13,7 +13,6 @@ from console.change.journal import verify_chain
 from console.change.operations.pools.persist_option import TEMPORARY
 from console.change.runbook.execution import RunbookRun
 from console.cluster.snapshot import Admin
-from plugins.memory import world
 from tests.change.action_cases import Example, complete, list_differences, parametrize_examples, read_all
 from tests.change.runbook.operator import Says, assert_only_manual_work_remains, followed
 from tests.change.sharing.colleagues import (
@@ -26,6 +25,7 @@ from tests.change.sharing.colleagues import (
     start_patch,
     take_over,
 )
+from tests.memory import world
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

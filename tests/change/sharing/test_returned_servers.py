@@ -6,11 +6,11 @@ import pytest
 
 from console.base.values.outcome import Outcome
 from console.cluster.snapshot import Admin
-from plugins.memory import world
 from tests.change.action_cases import read_all, start_confirmed
 from tests.change.actions.balancers.pair import run_action
 from tests.change.engine.runs import reach
 from tests.change.sharing.colleagues import CLUSTER, confirm, open_console, take_over
+from tests.memory import world
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

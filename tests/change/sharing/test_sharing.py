@@ -13,11 +13,11 @@ from console.change.sharing.sharing import list_team_problems
 from console.change.sharing.work import list_shared_changes
 from console.cluster.snapshot import Admin
 from console.watch.team import board
-from plugins.memory import world
-from plugins.memory.lease import MemoryLease
 from tests.change.action_cases import complete
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import CLUSTER, open_console, remove_lb2, start_patch, stop_patch
+from tests.memory import world
+from tests.memory.lease import MemoryLease
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 
@@ -84,7 +84,7 @@ async def test_a_lease_store_of_the_released_interface_keeps_working(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     methods = {name: value for name, value in vars(MemoryLease).items() if callable(value) and "document" not in name}
-    monkeypatch.setattr("plugins.memory.replica_set.MemoryLease", type("ReleasedLease", (), methods))
+    monkeypatch.setattr("tests.memory.replica_set.MemoryLease", type("ReleasedLease", (), methods))
     async with open_console(tmp_path, "ann") as ann:
         run, _ = await followed(await start_patch(ann, Says()))
         assert (run.progress.outcome, list_team_problems(ann.team, ann.sharing)) == ("done", [])

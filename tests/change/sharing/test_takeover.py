@@ -16,7 +16,6 @@ from console.change.runbook.report_reader import read_report
 from console.change.sharing.sharing import RunTakenOver
 from console.change.takeover.transfer import TakeoverRefused
 from console.cluster.snapshot import Admin
-from plugins.memory import world
 from tests.change.action_cases import start_confirmed
 from tests.change.runbook.examples import DRAINS
 from tests.change.runbook.operator import Says, begun, followed
@@ -31,6 +30,7 @@ from tests.change.sharing.colleagues import (
     stop_patch,
     take_over,
 )
+from tests.memory import world
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

@@ -19,11 +19,11 @@ from console.change.planning.registry import ACTIONS
 from console.change.planning.rules.team import HOLDS_CHECK_NAME, RUNS_CHECK_NAME
 from console.change.values.plan import Plan
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.lease import MemoryLease
 from tests.change.action_cases import load_case, start_confirmed
 from tests.change.memory_session import memory_session
 from tests.change.sharing.colleagues import open_console
+from tests.memory import World
+from tests.memory.lease import MemoryLease
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

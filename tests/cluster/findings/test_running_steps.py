@@ -13,9 +13,9 @@ from console.cluster.snapshot import Admin, Lease, Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.presentation.rows import StatusLevel
 from console.presentation.tiers import Phrase, present_pool_state
-from plugins.memory.balancer import MemoryBalancer
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_pools
+from tests.memory.balancer import MemoryBalancer
 
 
 def with_running_change(snapshot: Snapshot, target: str) -> Snapshot:

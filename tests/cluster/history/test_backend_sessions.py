@@ -8,8 +8,8 @@ from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.snapshot import BalancerFacts, Route
 from console.cluster.snapshot.traffic import MIN_PEAK_WINDOW_S
 from console.cluster.views import BalancerView
-from plugins.memory.views import make_balancer_view
-from plugins.memory.world import World
+from tests.memory.views import make_balancer_view
+from tests.memory.world import World
 
 YEAR_S = 365 * 86400
 

@@ -7,9 +7,9 @@ from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import BalancerFacts, Health, PoolMember, Route
 from console.cluster.views import BalancerView
-from plugins.memory.views import make_balancer_view
-from plugins.memory.world import World
 from tests.cluster.pictures import AT
+from tests.memory.views import make_balancer_view
+from tests.memory.world import World
 
 LAYOUT = Layout(cluster="memory", nodes=tuple(NodeLine(name=n, address=n, roles=("app",)) for n in ("app1", "app2")))
 

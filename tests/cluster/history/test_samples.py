@@ -7,11 +7,11 @@ from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import BackendLoad, Load, ServerLoad
 from console.cluster.views import HealthView, View
-from plugins.memory.members import MEMBERS
-from plugins.memory.views import make_balancer_view, make_health_view, make_member_view
-from plugins.memory.world import World
 from tests.cluster.history.peaks import find_peaks
 from tests.cluster.pictures import AT, calm, primary_lost, unknown, with_member, with_pools
+from tests.memory.members import MEMBERS
+from tests.memory.views import make_balancer_view, make_health_view, make_member_view
+from tests.memory.world import World
 
 LAYOUT = Layout(cluster="memory", nodes=(NodeLine(name="app1", address="app1", roles=("app",)),))
 

@@ -10,12 +10,12 @@ from console.cluster.readiness.report import assess_readiness
 from console.cluster.readiness.results import Result
 from console.cluster.snapshot import Finding, Severity
 from console.cluster.snapshot.inspection import Verification
-from plugins.memory import cluster_file, world
-from plugins.memory.election import VIRTUAL_ADDRESS
 from tests.change.memory_session import open_cluster_file
 from tests.change.sharing.colleagues import CLUSTER
 from tests.cluster.pictures import calm
 from tests.cluster.readiness.sites import BAD_FILE, accept, with_access, with_reports
+from tests.memory import cluster_file, world
+from tests.memory.election import VIRTUAL_ADDRESS
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -13,9 +13,9 @@ from msgspec.structs import replace
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
 from console.ports.protocols import Claim
-from plugins.memory import world
 from tests.cli.console_process import ConsoleProcess
 from tests.live.faults.cluster import Cluster, read_until
+from tests.memory import world
 
 pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.timeout(300)]
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 from tests.live.hosts import base
 from tests.live.hosts.lab import missing
+from tests.memory import cluster_file
 
 pytestmark = [pytest.mark.hosts, pytest.mark.timeout(1200)]
 

@@ -14,9 +14,9 @@ from console.config.clusterfile import ClusterFile
 from console.lab import programs
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import MEMBERS
 from tests.live.haproxy import make_haproxy_command
 from tests.live.sites.processes import short_folder
+from tests.memory import MEMBERS
 from tests.plugins.support.http_server import answer
 
 SERVERS = ("app1", "app2", "app3")

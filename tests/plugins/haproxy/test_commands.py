@@ -8,7 +8,7 @@ from console.cluster.snapshot import Admin
 from console.ports.plugins import Context
 from console.ports.protocols import Refused
 from plugins.haproxy import HAProxy
-from plugins.memory import MemoryBalancer
+from tests.memory import MemoryBalancer
 
 pytestmark = pytest.mark.virtual_time(real_waits=True)
 

@@ -17,9 +17,9 @@ from console.change.runbook.library import load_runbook
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import cluster_file
 from tests.change.action_cases import read_all
 from tests.change.runbook.operator import Says, followed
+from tests.memory import cluster_file
 from tests.plugins.support.mongod_set import HOST, MONITOR, MongodSet, mongod_set
 
 pytestmark = pytest.mark.live

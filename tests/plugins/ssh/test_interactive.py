@@ -15,8 +15,8 @@ import pytest
 
 from console.api import ShellError
 from console.change.journal.past_changes import read_newest_records
-from plugins.memory import cluster_file
 from tests.live.terminal import Terminal
+from tests.memory import cluster_file
 from tests.plugins.support import console_with_change
 from tests.plugins.support.ssh_daemon import sshd
 from tests.plugins.support.ssh_server import Network

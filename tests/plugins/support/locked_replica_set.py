@@ -4,8 +4,8 @@ import shutil
 from pathlib import Path
 
 from console.api import Context, Health, Member, MemberState, MemberView, Reason, ReasonCode, Secret
-from plugins.memory import cluster_file
-from plugins.memory.replica_set import MemoryReplicaSet
+from tests.memory import cluster_file
+from tests.memory.replica_set import MemoryReplicaSet
 
 QUESTION = "MongoDB password of admin"
 PASSWORD = "sesame-7"

@@ -9,7 +9,7 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import adapt_to_site, load_runbook
 from console.change.runbook.operator import CONTINUE_CHOICE, Answer, StageQuestion, StageTask
 from console.change.values.client_impact import read_service
-from plugins.memory import world as get_memory
+from tests.memory import world as get_memory
 from tests.simulation.judge.claims import Period, Violation
 from tests.simulation.judge.losses import judge_switch_off
 from tests.simulation.judge.runbooks import judge_trial, judge_work

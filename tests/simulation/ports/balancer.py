@@ -9,12 +9,12 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from console import api
-from plugins.memory.balancer import MemoryBalancer
-from plugins.memory.election import VIRTUAL_ADDRESS
-from plugins.memory.nodes import MemoryFailover, MemoryProbe
-from plugins.memory.views import make_line_variants
-from plugins.memory.world import DISABLED_MARK, SERVER_OPTIONS, parse_weight
 from tests.live.sites.certificates import Authority
+from tests.memory.balancer import MemoryBalancer
+from tests.memory.election import VIRTUAL_ADDRESS
+from tests.memory.nodes import MemoryFailover, MemoryProbe
+from tests.memory.views import make_line_variants
+from tests.memory.world import DISABLED_MARK, SERVER_OPTIONS, parse_weight
 from tests.plugins.support.site_certificates import offer, split_pem
 from tests.simulation.ports import link
 from tests.simulation.ports.link import SimulatedPort, send_to_host, send_to_program

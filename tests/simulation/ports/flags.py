@@ -12,7 +12,7 @@ from console.cluster.merging.unmanaged import make_assumed_entry
 from console.ports.flags import CheckAnswer, LoggedRequests, RequestsInFlight
 from plugins.flag_file import BACKEND
 from plugins.flag_file.settings import FlagSettings
-from plugins.memory.world import MemoryPort
+from tests.memory.world import MemoryPort
 from tests.simulation.ports import link
 from tests.simulation.ports.balancer import SERVER_PORT
 from tests.simulation.world.machines import AccessLog, Node

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from console import api
-from plugins.memory.nodes import MemoryHostFacts, MemoryNodeResizer, MemoryService, MemoryShells
+from tests.memory.nodes import MemoryHostFacts, MemoryNodeResizer, MemoryService, MemoryShells
 from tests.simulation.ports.link import SILENCE, TIMEOUT_S, SimulatedPort, reach_host, require_host, send_to_host
 from tests.simulation.world.machines import Machine
 

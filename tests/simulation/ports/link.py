@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from contextvars import ContextVar
 
 from console import api
-from plugins.memory.world import MemoryPort
+from tests.memory.world import MemoryPort
 from tests.simulation.world.machines import Node
 from tests.simulation.world.world import World
 

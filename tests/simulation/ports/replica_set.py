@@ -8,10 +8,10 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from console import api
-from plugins.memory.lease import MemoryLease
-from plugins.memory.member_files import GIB
-from plugins.memory.members import make_empty_spare
-from plugins.memory.replica_set import MemberConfigs, MemoryReplicaSet, find_reconfig_error
+from tests.memory.lease import MemoryLease
+from tests.memory.member_files import GIB
+from tests.memory.members import make_empty_spare
+from tests.memory.replica_set import MemberConfigs, MemoryReplicaSet, find_reconfig_error
 from tests.simulation.ports import link
 from tests.simulation.ports.link import SimulatedPort, send_to_host, send_to_program
 from tests.simulation.world.replica_set import SYNC_S, Member, Settings

@@ -24,11 +24,11 @@ from console.watch.connections.row import (
 )
 from console.watch.connections.run import run_connection_test
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import cluster_file, world
-from plugins.memory.balancer import MemoryBalancer, MemoryHealth
-from plugins.memory.nodes import MemoryService
-from plugins.memory.replica_set import MemoryReplicaSet
-from plugins.memory.views import make_balancer_view, make_member_view
+from tests.memory import cluster_file, world
+from tests.memory.balancer import MemoryBalancer, MemoryHealth
+from tests.memory.nodes import MemoryService
+from tests.memory.replica_set import MemoryReplicaSet
+from tests.memory.views import make_balancer_view, make_member_view
 from tests.plugins.support.http_server import answer, serving
 from tests.plugins.support.ssh_server import Network
 from tests.watch.connections.connection_rows import PLUGINS, failed, rows

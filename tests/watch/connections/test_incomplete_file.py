@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from plugins._shared.host.local import LocalShell
-from plugins.memory import cluster_file, world
-from plugins.memory.nodes import MemoryShells
+from tests.memory import cluster_file, world
+from tests.memory.nodes import MemoryShells
 from tests.plugins.support.http_server import answer, serving
 from tests.watch.connections.connection_rows import failed, rows
 

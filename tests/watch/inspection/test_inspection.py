@@ -15,7 +15,7 @@ from console.ports.protocols import RawDocument, ShellError
 from console.watch.inspection import logs, raw
 from console.watch.inspection.raw import redact_document, truncate_document
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 
 pytestmark = pytest.mark.virtual_time
 

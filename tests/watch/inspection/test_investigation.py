@@ -16,8 +16,8 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.card import present_card
 from console.presentation.incidents import present_incident
 from console.session import Session
-from plugins.memory import World, cluster_file, world
 from tests.change.action_cases import start_confirmed
+from tests.memory import World, cluster_file, world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

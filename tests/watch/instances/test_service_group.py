@@ -13,8 +13,8 @@ from console.ports.protocols import Completed, NodeProcess, Refused
 from console.watch.inspection.logs import read_log
 from console.watch.instances.plugin_instances import PluginFactory, PluginInstances
 from console.watch.instances.service_group import ServiceGroup
-from plugins.memory import World
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time
 

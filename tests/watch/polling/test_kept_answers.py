@@ -15,7 +15,7 @@ from console.cluster.snapshot.inspection import Verification
 from console.session import Session
 from console.watch.inspection import kept_clues, stop_inspection
 from console.watch.polling.kept_inspections import MAX_KEPT_S
-from plugins import memory
+from tests import memory
 from tests.change.failing_plugins import make_file_with_shell
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)

@@ -13,10 +13,10 @@ from console.watch.inspection.site_certificates import WARNING_FIX, SiteCertific
 from console.watch.monitor import Monitor
 from console.watch.polling import readiness
 from console.watch.recording.metrics import ClusterCollector
-from plugins.memory import world
-from plugins.memory.nodes import MemoryService
-from plugins.memory.reboot import MemoryBoot
 from tests.change.memory_session import memory_session
+from tests.memory import world
+from tests.memory.nodes import MemoryService
+from tests.memory.reboot import MemoryBoot
 from tests.watch.recording.consoles import make_file
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]

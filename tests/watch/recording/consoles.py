@@ -7,7 +7,7 @@ from pathlib import Path
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.memory import cluster_file
+from tests.memory import cluster_file
 
 
 def make_file(settings: str) -> ClusterFile:

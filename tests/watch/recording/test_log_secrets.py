@@ -20,7 +20,7 @@ from console.watch.recording.notifications import IncidentNotifier, make_receive
 from console.watch.recording.reader import Recording
 from console.watch.recording.segments import list_segments, read_documents
 from plugins._shared.host.local import LocalShell
-from plugins.memory import WORLDS_BY_NAME, MemoryHostFacts, World, cluster_file
+from tests.memory import WORLDS_BY_NAME, MemoryHostFacts, World, cluster_file
 from tests.plugins.support.http_server import answer, serving
 from tests.plugins.support.log_reading import LabShell, make_context
 from tests.tui.driver import drive

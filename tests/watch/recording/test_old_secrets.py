@@ -20,8 +20,8 @@ from console.watch.recording.database import Table
 from console.watch.recording.export import export_period
 from console.watch.recording.reader import Recording
 from console.watch.recording.segments import list_segments, read_documents
-from plugins.memory import WORLDS_BY_NAME, MemoryHealth, World, cluster_file
 from tests.cluster.pictures import calm
+from tests.memory import WORLDS_BY_NAME, MemoryHealth, World, cluster_file
 from tests.watch.recording.consoles import open_console
 
 SECRET = "Olive-Tapir46"

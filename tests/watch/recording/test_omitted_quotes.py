@@ -22,10 +22,10 @@ from console.watch.recording.database import Table
 from console.watch.recording.reader import Recording
 from console.watch.recording.segments import list_segments, read_documents
 from plugins.http import HTTP
-from plugins.memory import WORLDS_BY_NAME, MemoryHealth, World, cluster_file
 from plugins.passwork import Passwork
 from tests.change.repair.test_search import find_repair
 from tests.cluster.evidence import situations
+from tests.memory import WORLDS_BY_NAME, MemoryHealth, World, cluster_file
 from tests.plugins.support.http_server import answer, serving
 from tests.tui.driver import drive
 from tests.tui.fakes import console_on

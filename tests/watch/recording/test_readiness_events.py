@@ -12,12 +12,12 @@ from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.inspection import Verification
 from console.session import Session
 from console.watch.recording.readiness_events import ReadinessChanges
-from plugins.memory import cluster_file, world
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.memory_session import open_cluster_file
 from tests.change.sharing.colleagues import CLUSTER
 from tests.cluster.pictures import calm
 from tests.cluster.readiness.sites import ADDRESS, BAD_FILE, with_address, with_reports
+from tests.memory import cluster_file, world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

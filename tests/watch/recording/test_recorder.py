@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from console.cluster.verdict.verdict import Condition, assess_cluster
-from plugins.memory import world
+from tests.memory import world
 from tests.watch.recording.consoles import open_console
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.2)]

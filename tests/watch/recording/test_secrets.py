@@ -9,8 +9,8 @@ from console.session import Session
 from console.watch.recording.database import Table
 from console.watch.recording.reader import Recording
 from console.watch.recording.segments import list_segments, read_documents
-from plugins.memory import cluster_file
 from tests.cli.conftest import watchkeeper
+from tests.memory import cluster_file
 from tests.plugins.support.http_server import answer, serving
 
 BODY = b'{"states": {"mongodb": "error"}, "errors": ["cannot use mongodb://passwork:hunter2@db1:27017/pw"]}'

@@ -8,9 +8,9 @@ from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import complete
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 KILLED_IN_MEMORY = "the lab has no virtual address; tests/change/actions/balancers/test_kills.py kills it at every step"
 

@@ -14,11 +14,11 @@ from console.base.values.outcome import Outcome
 from console.change.actions.nodes import reload
 from console.session import Session
 from plugins._shared.http.chain_check import find_chain_defect
-from plugins.memory import PROVIDES
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.actions.balancers.test_standby import EXPIRED, damage, open_site
 from tests.live.sites.certificates import Authority
+from tests.memory import PROVIDES
 from tests.plugins.support.site_certificates import offer, split_pem
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)

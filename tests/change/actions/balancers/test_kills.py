@@ -8,10 +8,10 @@ import pytest
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
 from console.cluster.snapshot import Admin
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.action_cases import complete
 from tests.change.actions.balancers.pair import Clients, make_plan, open_pair
 from tests.change.engine.interrupted_runs import written
+from tests.memory import WORLDS_BY_NAME, World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

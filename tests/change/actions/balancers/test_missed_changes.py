@@ -6,10 +6,10 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import complete
 from tests.change.actions.balancers.pair import make_plan, run_action
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -9,10 +9,10 @@ from console.change.values.plan import PlanError, describe_blocking_checks
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Admin, SuccessState
 from console.cluster.verdict.next_step import suggest_next_step
-from plugins.memory import World
 from tests.change.actions.balancers.pair import make_plan, open_pair, run_action
 from tests.change.cases.move_address import Fault, configure
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

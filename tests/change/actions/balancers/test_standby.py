@@ -18,14 +18,14 @@ from console.cluster.snapshot.failover import FailoverStatus
 from console.cluster.verdict.next_step import suggest_next_step
 from console.ports.protocols import ProbeReply
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.election import VIRTUAL_ADDRESS
-from plugins.memory.nodes import MemoryFailover, MemoryProbe
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.balancers.pair import make_plan, open_pair, run_action
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import with_balancer
+from tests.memory import World
+from tests.memory.election import VIRTUAL_ADDRESS
+from tests.memory.nodes import MemoryFailover, MemoryProbe
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
 

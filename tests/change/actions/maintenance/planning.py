@@ -3,7 +3,7 @@
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, describe_blocking_checks
 from console.session import Session
-from plugins.memory import World
+from tests.memory import World
 
 KILLED_ELSEWHERE = "test_kills.py and tests/live/hosts/site/test_maintenance.py kill it at each step"
 

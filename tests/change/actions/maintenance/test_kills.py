@@ -6,11 +6,11 @@ import pytest
 
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
-from plugins.memory import WORLDS_BY_NAME, World
 from tests.change.action_cases import Example, complete, load_case
 from tests.change.cases.resize import INSPECTED_EXAMPLES
 from tests.change.engine.interrupted_runs import written
 from tests.change.memory_session import memory_session
+from tests.memory import WORLDS_BY_NAME, World
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

@@ -14,11 +14,11 @@ from console.change.operations.maintenance.data_proofs import MemberResynced
 from console.cluster.findings import diagnose
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.snapshot.inspection import DataDirectory, OldDataState
-from plugins.memory import World
 from tests.change.action_cases import complete, start_confirmed
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import with_member
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

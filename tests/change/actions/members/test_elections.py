@@ -21,15 +21,15 @@ from console.cluster.snapshot.cluster import PriorityHold
 from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.ports.protocols import Refused
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.lease import MemoryLease
-from plugins.memory.replica_set import MemoryReplicaSet
 from tests.change.engine.runs import finished, last, reach, read_plan
 from tests.change.engine.test_execution_members import start
 from tests.change.engine.test_member_drain import MIGRATION
 from tests.change.memory_session import memory_session
 from tests.cluster.fault_tolerance.grades import make_graded_plan
 from tests.cluster.pictures import calm, with_member
+from tests.memory import World
+from tests.memory.lease import MemoryLease
+from tests.memory.replica_set import MemoryReplicaSet
 
 pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
 

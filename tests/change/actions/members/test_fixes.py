@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from plugins.memory import World
 from tests.change.actions.maintenance.planning import read_refusals
 from tests.change.memory_session import memory_session
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

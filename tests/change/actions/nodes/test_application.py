@@ -14,10 +14,10 @@ from console.cluster.snapshot.node import ServicePart
 from console.cluster.snapshot.questions import ApplicationStartQuestion
 from console.ports.protocols.request_path import NamedService, PathService, RequestPath
 from console.session import Session
-from plugins.memory.nodes import MemoryNodeResizer, MemoryService
 from tests.change.action_cases import start_confirmed
 from tests.change.engine.runs import read_plan
 from tests.change.memory_session import memory_session
+from tests.memory.nodes import MemoryNodeResizer, MemoryService
 
 pytestmark = pytest.mark.virtual_time
 

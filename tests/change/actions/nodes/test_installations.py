@@ -14,11 +14,11 @@ from console.cluster.snapshot import Admin
 from console.cluster.snapshot.installation import ComparedItem, ComparedItemKind, Installation
 from console.config.clusterfile import ClusterFileError
 from plugins._shared.host.local import LocalShell
-from plugins.memory.nodes import MemoryShells
 from tests.change.memory_session import memory_session
 from tests.change.new_nodes import TEXT, open_without_spares
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, with_pools
+from tests.memory.nodes import MemoryShells
 
 pytestmark = [pytest.mark.real_time, pytest.mark.thorough]
 

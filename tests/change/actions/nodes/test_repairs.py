@@ -11,11 +11,11 @@ from console.cluster.snapshot import ServiceState
 from console.cluster.snapshot.inspection import Inspection, OldDataState, Verification
 from console.cluster.snapshot.questions import MachineQuestion
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import with_node
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

@@ -15,10 +15,10 @@ from console.change.operations.nodes.operations import StartOrStopService
 from console.change.planning.registry import ACTIONS
 from console.change.values.plan import Plan
 from console.session import Session
-from plugins.memory import World
 from tests.change.action_cases import complete, start_confirmed
 from tests.change.memory_session import memory_session
 from tests.change.refusals import refusal, warned
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

@@ -12,9 +12,9 @@ from console.change.planning.plan_storage import decode_plan, encode_plan
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
-from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_balancer
+from tests.memory import World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

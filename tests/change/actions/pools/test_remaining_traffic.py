@@ -14,12 +14,12 @@ from console.cluster.remaining_traffic import describe_hold, is_out_of_service
 from console.cluster.snapshot import Admin, SavedState, Snapshot
 from console.cluster.snapshot.bypass import RECENT_REQUEST_S, Bypass
 from console.session import Session
-from plugins.memory import World
 from tests.change.actions.pools.test_ready import make_plan
 from tests.change.engine.runs import add_hold, finish, measure_duration_s, read_plan, start_as_person
 from tests.change.memory_session import memory_session
 from tests.change.planning import limits
 from tests.cluster.pictures import calm, with_pools
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time
 

@@ -16,13 +16,13 @@ from console.cluster.snapshot import Admin, Severity
 from console.cluster.verdict.verdict import Condition, assess_cluster
 from console.presentation.status_json import status_to_json
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.world import APP_SERVER_NAMES
 from tests.change.action_cases import complete, read_all
 from tests.change.refusals import refusal
 from tests.change.runbook.operator import Says, followed
 from tests.change.sharing.colleagues import NO_CONFIG
 from tests.change.unmanaged_site import open_unmanaged_site
+from tests.memory import World
+from tests.memory.world import APP_SERVER_NAMES
 
 pytestmark = pytest.mark.virtual_time
 Site = tuple[Session, World]

@@ -12,11 +12,11 @@ from console.change.values.plan import Plan
 from console.cluster.sizing import GIB, MIB
 from console.cluster.snapshot import Size
 from console.session import Session
-from plugins.memory import World
-from plugins.memory.member_files import DEFAULT_CACHE
 from tests.change.action_cases import complete, read_all, start_confirmed
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
+from tests.memory import World
+from tests.memory.member_files import DEFAULT_CACHE
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

@@ -10,12 +10,12 @@ from console.change.runbook.execution import RunbookRun
 from console.change.values.plan import PlanError
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.sizing import GIB
-from plugins.memory.member_files import DEFAULT_DISK
 from tests.change.action_cases import complete
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
 from tests.change.memory_session import memory_session
 from tests.change.runbook.examples import bundled
 from tests.change.runbook.operator import Says, followed
+from tests.memory.member_files import DEFAULT_DISK
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 

@@ -8,10 +8,10 @@ from msgspec.structs import replace
 from console.api import SizeView
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
-from plugins.memory.nodes import MemoryNodeResizer
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.maintenance.planning import make_plan
 from tests.change.memory_session import memory_session
+from tests.memory.nodes import MemoryNodeResizer
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time(step_s=0.5)]
 

@@ -3,9 +3,9 @@
 import pytest
 
 from console import api
-from plugins import memory
-from plugins.memory.election import VIRTUAL_ADDRESS
+from tests import memory
 from tests.change.runbook.shared_machines import NODES_BY_MACHINE, list_nodes_with_requests
+from tests.memory.election import VIRTUAL_ADDRESS
 
 NGINX = "app lb"
 CONTAINER = "app db"

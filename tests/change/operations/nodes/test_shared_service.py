@@ -16,7 +16,6 @@ from console.change.runbook.library import adapt_to_machines, load_runbook
 from console.change.values.plan import Plan
 from console.session import Session
 from plugins._discovery.inventory import InventoryReader
-from plugins.memory import MemoryShells, world
 from tests.change.engine.runs import finish, recover_as_person, start_as_person, stop_after_step
 from tests.change.operations.nodes.shared_services import CONTAINER, NGINX, VIRTUAL_MACHINE, share_service
 from tests.change.runbook.operator import Says, followed
@@ -24,6 +23,7 @@ from tests.change.runbook.shared_machines import Rebooter, identify_machines, li
 from tests.change.sharing.colleagues import CLUSTER, NO_CONFIG, open_console
 from tests.contract.fake_vendors import systemd
 from tests.contract.fake_vendors.host import said
+from tests.memory import MemoryShells, world
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)

@@ -11,8 +11,8 @@ from console.change.operations.pools.session_wait import NoSessions, SessionDrai
 from console.cluster.snapshot import Admin
 from console.ports.protocols import OldWorkers
 from console.watch.instances.plugin_instances import PluginInstances
-from plugins.memory.balancer import MemoryBalancer
 from tests.cluster.pictures import calm, with_pools
+from tests.memory.balancer import MemoryBalancer
 
 pytestmark = pytest.mark.virtual_time
 

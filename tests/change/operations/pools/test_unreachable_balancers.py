@@ -16,13 +16,13 @@ from console.cluster.snapshot import Admin
 from console.cluster.views import BalancerView
 from console.presentation.plans import present_result
 from console.session import Session
-from plugins.memory import MemoryBalancer, World
 from tests.change.action_cases import complete, read_all, start_confirmed
 from tests.change.engine.runs import finish, reach, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.refusals import refusal
 from tests.change.runbook.operator import Says, followed
+from tests.memory import MemoryBalancer, World
 
 pytestmark = [pytest.mark.thorough, pytest.mark.virtual_time]
 

@@ -12,12 +12,12 @@ from console.change.planning.rules.ended_sessions import warn_of_ended_sessions
 from console.change.values.plan import Plan
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.snapshot import Admin, Snapshot
-from plugins.memory import World
 from tests.change.engine.runs import finish, start_as_person
 from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.planning.rules.drafts import apply_rule
 from tests.cluster.pictures import calm, with_balancer, with_pools
+from tests.memory import World
 
 pytestmark = pytest.mark.virtual_time
 

@@ -1,6 +1,9 @@
 """A cluster in memory for tests; the contract tests check that it behaves like a real one."""
 
+import sys
+
 from .balancer import MemoryBalancer, MemoryHealth
+from .installation import install
 from .members import MEMBERS, SPARE_MEMBERS
 from .nodes import (
     MemoryDisk,
@@ -48,3 +51,5 @@ PROVIDES = {
     "failover": MemoryFailover,
     "probe": MemoryProbe,
 }
+
+install(sys.modules[__name__])
