@@ -173,6 +173,12 @@ def test_every_runbook_condition_and_selector_is_listed() -> None:
     assert [name for name in (*names, *CONDITIONS, *TARGET_CONDITIONS, *SELECTORS) if f"`{name}`" not in text] == []
 
 
+def test_the_bundled_runbooks_use_only_documented_fields() -> None:
+    paths = (ROOT / "console/change/runbook/bundled").rglob("*.toml")
+    used = {name for path in paths for name in re.findall(r"^ *(\w+) = ", path.read_text("utf-8"), re.MULTILINE)}
+    assert used - set(re.findall(r"`(\w+)(?:`| = )", page("reference/runbooks"))) == set()
+
+
 def test_the_runbook_example_is_valid() -> None:
     [text] = re.findall(r"```toml\n(#:schema .*?)```", page("reference/runbooks"), re.DOTALL)
     Runbook.decode("example", text, Path("example.toml"))
