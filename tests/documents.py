@@ -64,6 +64,8 @@ def describe_option(option: Parameter) -> str:
     if special := re.search(rf"; {re.escape(default.strip('`'))}: ([^;]+)$", meaning):
         default = special[1]
         meaning = meaning[: special.start()]
+    if option.propose_value:
+        default = "depends on the cluster"
     minimum = option.minimum
     if special and minimum == option.default == -1:
         minimum = 0

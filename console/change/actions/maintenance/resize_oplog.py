@@ -48,7 +48,7 @@ PARAMETERS = (
         name="hours",
         value_type=float,
         default=KEEP_CURRENT_RETENTION,
-        description="Hours that it covers at least, even beyond its size",
+        description="Hours for which entries are kept, even if the oplog then exceeds its size",
         default_description="unchanged",
     ),
 )

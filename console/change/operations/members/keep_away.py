@@ -31,8 +31,8 @@ KEEP_AWAY_PARAMETER = Parameter(
     value_type=str,
     default=YES,
     description=(
-        "If its priority would make the member Primary again, lower it until `unfreeze`. With `meanwhile`, the same "
-        "run restores it, and hands the Primary back"
+        "Lower the member's priority if it would become Primary again. `yes`: until `unfreeze`; `meanwhile`: until "
+        "the end of this run"
     ),
     choices=(NO, MEANWHILE, YES),
     hint="no: it returns as Primary by itself",
@@ -43,8 +43,8 @@ MEANWHILE_PARAMETER = replace(
     KEEP_AWAY_PARAMETER,
     default=MEANWHILE,
     description=(
-        "If its priority would make the member Primary, lower it. With `meanwhile`, the member gets it back with a "
-        "step-down when it runs again; with `yes`, only by `unfreeze`"
+        "Lower the member's priority if it would become Primary again. `yes`: until `unfreeze`; `meanwhile`: until "
+        "the member runs again"
     ),
     hint="yes: until unfreeze; no: it calls an election",
 )

@@ -28,7 +28,7 @@ PERSIST_PARAMETER = Parameter(
 )
 PERSIST_RETURN_PARAMETER = replace(
     PERSIST_PARAMETER,
-    description="Require that a reload leaves the server in service; force also removes a `disabled` written by hand",
+    description="Keep the server in service after a reload too; force also removes a `disabled` written by hand",
     choices=(NO, YES, FORCE),
     hint="force: also if disabled by hand",
 )
