@@ -99,14 +99,16 @@ from console.cluster.snapshot.inspection import (
     ApplicationStart as ApplicationStart,
     DataDirectory as DataDirectory,
     DataDirectoryInfo as DataDirectoryInfo,
+    OldDataState as OldDataState,
+    OplogInfo as OplogInfo,
+    StopFacts as StopFacts,
+    Verification as Verification,
+)
+from console.cluster.snapshot.questions import (
     HostTest as HostTest,
     Inspection as Inspection,
     InspectionRequest as InspectionRequest,
-    OldDataState as OldDataState,
-    OplogInfo as OplogInfo,
     InspectionTopic as InspectionTopic,
-    StopFacts as StopFacts,
-    Verification as Verification,
 )
 from console.cluster.snapshot.member_clients import ConnectedClient as ConnectedClient
 from console.cluster.snapshot.member_clients import MemberClients as MemberClients
@@ -186,5 +188,6 @@ from console.base.system.tasks import TaskOwner as TaskOwner, run_together as ru
 from console.base.system.waiting import wait_for_shared as wait_for_shared, wait_until as wait_until
 from console.base.toml.textfile import decode_text as decode_text, suggest_replacement as suggest_replacement
 from console.watch.polling.pace import AdaptiveInterval as AdaptiveInterval, strip_measurements as strip_measurements
+from console.cluster.snapshot.questions import BackupLock as BackupLock, OperationSearch as OperationSearch
 
 BalancerRoute = _Route

@@ -12,8 +12,8 @@ from console.cluster.identity.nodes import NodeIndex
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
 from console.cluster.snapshot.failover import FailoverStatus
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
+from console.cluster.snapshot.questions import Inspection
 from console.cluster.views import (
     BalancerView,
     HealthView,

@@ -31,10 +31,10 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.cluster import PriorityHold
 from console.cluster.snapshot.disk import DataDiskUsage
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import ServicePart, SizeDefinition
 from console.cluster.snapshot.past import AutomaticRestart
+from console.cluster.snapshot.questions import Inspection
 
 
 class HealthView(Immutable, kw_only=True):

@@ -33,16 +33,13 @@ from console.cluster.snapshot import (
 )
 from console.cluster.snapshot.database_access import AccessQuery
 from console.cluster.snapshot.disk import DataDiskUsage
-from console.cluster.snapshot.inspection import (
+from console.cluster.snapshot.inspection import StopFacts, Verification
+from console.cluster.snapshot.questions import (
+    AccessQuestion,
     HostTest,
     Inspection,
     InspectionRequest,
     InspectionTopic,
-    StopFacts,
-    Verification,
-)
-from console.cluster.snapshot.questions import (
-    AccessQuestion,
     LongWritesQuestion,
     MemberClientsQuestion,
     NewMemberQuestion,
@@ -509,7 +506,7 @@ def with_verified_services(snapshot: Snapshot) -> Snapshot:
     """The tests before a stop have passed for every node, and the other tests on hosts had nothing to test."""
     facts = StopFacts(process=Verification(True, "run by its service"), configuration=Verification(True, "valid"))
     requests = (InspectionRequest(InspectionTopic.STOP, node.name) for node in snapshot.nodes)
-    passed = (Inspection(request=request, stop=facts, age_s=0.5) for request in requests)
+    passed = (Inspection(request=request, answer=facts, age_s=0.5) for request in requests)
     tiers = snapshot.nodes, snapshot.balancers, snapshot.app_servers, snapshot.spare_servers, snapshot.spare_members
     names = dict.fromkeys(part.name for tier in tiers for part in tier)
     ended = (Inspection(request=InspectionRequest(InspectionTopic(test), name)) for test in HostTest for name in names)

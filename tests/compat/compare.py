@@ -1,5 +1,6 @@
 """Compares the current interface with the released one: what is missing or stricter; additions are allowed."""
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
@@ -39,6 +40,17 @@ def lost(old: Any, new: Any, path: str = "$") -> list[str]:
     if isinstance(old, str) and isinstance(new, str) and from_stored_text(old) == from_stored_text(new):
         return []  # a reason is stored with its code, and compared by its words
     return [] if old == new else [f"{path}: {old!r} became {new!r}"]
+
+
+def count_facts(stored: Any) -> Counter[object]:
+    """The values in stored inspections, wherever they are, without their requests and without empty values."""
+    if isinstance(stored, dict):
+        return count_facts([value for key, value in stored.items() if key != "request"])
+    if isinstance(stored, list):
+        return sum(map(count_facts, stored), Counter())
+    if stored is None or stored == "":
+        return Counter()
+    return Counter([from_stored_text(stored) if isinstance(stored, str) else stored])
 
 
 def _narrower(released: list[str], now: list[str], where: str) -> Iterator[str]:

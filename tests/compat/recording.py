@@ -11,7 +11,7 @@ from console.change.sharing.content import PlanInput, SharedRunContent
 from console.cluster.events.timeline_entry import StoredEvent, TimelineEntry
 from console.cluster.history.samples import Sample
 from console.cluster.incidents.incident import Incident
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.stored import StoredInspection, StoredSnapshot, collect_answer_types
 from console.tui.last_state import LastState
 from console.watch.recording.database import FORMAT_VERSION
 from console.watch.recording.reader import RecordingInfo
@@ -19,7 +19,7 @@ from console.watch.team.summaries import ClusterFileSummary, SharedRun
 
 RECORDINGS = Path(__file__).parent / "recordings"
 STORED_TYPES = {
-    "snapshot": Snapshot,
+    "snapshot": StoredSnapshot,
     "sample": Sample,
     "event": StoredEvent,
     "incident": Incident,
@@ -60,6 +60,9 @@ def _walk(path: str, kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
             parts = [("", option) for option in kind.types]
         case inspect.StructType():
             parts = [(f".{field.encode_name}", field.type) for field in kind.fields]
+            if kind.cls is StoredInspection:
+                answers = collect_answer_types().items()
+                parts += [(f".answer<{topic}>", inspect.type_info(answer_type)) for topic, answer_type in answers]
         case inspect.TupleType():
             parts = [(f"[{index}]", item) for index, item in enumerate(kind.item_types)]
         case inspect.CollectionType():

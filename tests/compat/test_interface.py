@@ -10,17 +10,27 @@ from tests.compat.interface import interface
 
 pytestmark = pytest.mark.virtual_time
 MEMORY_PORTS = ("balancer", "disk", "facts", "failover", "health", "probe", "replica_set", "service", "shell", "size")
+FORMER_INSPECTION_FIELDS = (
+    "backup_lock_id balancers_without_answer cache certificate certificate_paths command_host command_state "
+    "data_directory database_access disk fingerprints installed_version ip_by_balancer long_writes member_clients "
+    "operation oplog preparation site_certificate stop tls_role units_to_enable verification"
+)
 REMOVED = [
     "interface: commands: watchkeeper runbook resume: options: --unwind is gone",
+    *(
+        f"interface: plugin API: console.api:Inspection: {part}: {name} is gone"
+        for part in ("made with: parameters", "members")
+        for name in FORMER_INSPECTION_FIELDS.split()
+    ),
     *(f"interface: plugin settings: memory/{port} is gone" for port in MEMORY_PORTS),
 ]
-"""What the manual of the last release does not show, and the changelog names as removed."""
+"""What the changelog names as removed."""
 
 
 def test_nothing_released_is_missing_or_stricter() -> None:
     released = read_released(LAST_RELEASE, "interface")
     now = json.loads(json.dumps(interface(released["plugin API"])))
-    assert list(breaks(released, now, "interface")) == REMOVED
+    assert sorted(breaks(released, now, "interface")) == sorted(REMOVED)
 
 
 @pytest.mark.parametrize("release", [LAST_RELEASE])

@@ -22,13 +22,14 @@ from console.cluster.events.timeline_entry import StoredEvent, TimelineEntry
 from console.cluster.history.samples import Sample
 from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.stored import StoredSnapshot
 from console.tui import last_state
 from console.watch.recording.codec import decode
 from console.watch.recording.database import Table
 from console.watch.recording.reader import Recording, RecordingInfo
 from console.watch.recording.segments import STREAM_COMPRESSED_TABLES, list_segments, read_documents
 from console.watch.team.summaries import SharedRun, compute_digest, decode_summary
-from tests.compat.compare import breaks, lost
+from tests.compat.compare import breaks, count_facts, lost
 from tests.compat.conftest import RELEASED, Command, list_releases_with, read_released
 from tests.compat.recording import OTHER_STORED_TYPES, describe_fields
 from tests.compat.shared_runs import SHARED_DOCUMENTS_FILE
@@ -40,7 +41,7 @@ pytestmark = [pytest.mark.parametrize("release", list_releases_with(SHARED_DOCUM
 RECORDING_FILE = "state/recordings/lab.sqlite3"
 TYPE_BY_TABLE: dict[Table, Any] = {
     Table.INFO: RecordingInfo,
-    Table.SNAPSHOTS: Snapshot,
+    Table.SNAPSHOTS: StoredSnapshot,
     Table.SAMPLES: Sample,
     Table.SUMMARIES: Sample,
     Table.EVENTS: tuple[StoredEvent, ...],
@@ -76,6 +77,21 @@ def iter_shared_contents(release: str) -> Iterator[tuple[SharedRun, bytes]]:
 
 def test_stored_fields_keep_their_names_and_new_ones_have_defaults(release: str) -> None:
     assert list(breaks(read_released(release, "fields"), describe_fields(OTHER_STORED_TYPES), release)) == []
+
+
+def test_the_inspections_of_each_snapshot_keep_their_facts(release: str) -> None:
+    stored_and_opened = []
+    for name in (RECORDING_FILE, EXPORT_FILE):
+        for document in read_stored_json(RELEASED / release / name, Table.SNAPSHOTS):
+            stored_and_opened.append((json.loads(document).get("inspections", []), decode(document, Snapshot)))
+    for _, packed in iter_shared_contents(release):
+        for plan_input in unpack_content(packed).plan_inputs.values():
+            fields = decompress_json(plan_input, dict)
+            stored = fields["snapshot"].get("inspections", []) + fields.get("stop_inspections", [])
+            stored_and_opened.append((stored, decompress_json(plan_input, PlanInput).snapshot))
+    assert any(stored for stored, _ in stored_and_opened) or release == "0090bb6"  # its examples have none
+    for stored, snapshot in stored_and_opened:
+        assert not count_facts(stored) - count_facts(to_json(snapshot.inspections))
 
 
 def test_the_checkpoint_is_used(release: str, user: Path) -> None:

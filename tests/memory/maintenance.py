@@ -17,17 +17,17 @@ class MemoryMaintenance(MemoryPort):
             raise api.Refused(f"{request.member} cannot be read")
         if request.topic is api.InspectionTopic.OPERATION:
             found = (replace(o, query="") for o in self.world.operations[request.member] if o.id == request.operation)
-            return api.Inspection(request=request, operation=next(found, None))
+            return api.Inspection(request=request, answer=api.OperationSearch(next(found, None)))
         if request.topic is api.InspectionTopic.BACKUP_LOCK:
-            return api.Inspection(request=request, backup_lock_id=self._get_lock(request.member))
+            return api.Inspection(request=request, answer=api.BackupLock(self._get_lock(request.member) or None))
         files = self.world.files[request.member]
-        return api.Inspection(
-            request=request,
-            data_directory=files.data_directory,
-            oplog=files.oplog,
-            cache=files.cache,
-            certificate=files.certificate,
-        )
+        answer_by_topic = {
+            api.InspectionTopic.DATA: files.data_directory,
+            api.InspectionTopic.OPLOG: files.oplog,
+            api.InspectionTopic.CACHE: files.cache,
+            api.InspectionTopic.CERTIFICATE: files.certificate,
+        }
+        return api.Inspection(request=request, answer=answer_by_topic.get(request.topic))
 
     async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
         self.world.command_log.append(self.move_data_command(member, directory, back=back))

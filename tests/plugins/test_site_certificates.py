@@ -18,8 +18,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from console import api
-from console.cluster.snapshot.inspection import Inspection
-from console.cluster.snapshot.questions import CertificateFilesQuestion
+from console.cluster.snapshot.questions import CertificateFilesQuestion, CertificateTest
 from console.watch.inspection.certificate_renewal import RenewalInspector
 from console.watch.inspection.site_certificates import FALLBACK_FIX, NO_PROBE, SiteCertificateCheck
 from console.watch.instances.prober import Prober
@@ -142,7 +141,7 @@ class Site:
         )
         return plugins, snapshot
 
-    async def inspect_files(self) -> Inspection:
+    async def inspect_files(self) -> CertificateTest:
         """As the runbook does."""
         return await RenewalInspector(*self.describe_cluster()).inspect_files(CertificateFilesQuestion("lb1"))
 
@@ -339,7 +338,7 @@ async def test_the_runbook_gets_the_files_of_certificate_and_key(
     write_collections(site)
     site.write("key.pem", split_pem((site.folder / "good.pem").read_text())[0])
     site.configure(program, text)
-    assert (await site.inspect_files()).certificate_paths == tuple(f"{site.folder}/{name}" for name in names)
+    assert (await site.inspect_files()).paths == tuple(f"{site.folder}/{name}" for name in names)
 
 
 async def test_a_key_with_a_password_is_not_checked(site: Site) -> None:

@@ -28,6 +28,7 @@ from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import ConsoleState, Snapshot
 from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.stored import StoredInspection, restore_inspections
 from console.cluster.views import View
 from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -46,7 +47,7 @@ OPENED_S = 1000.0
 """The monotonic clock when the console is opened."""
 TASK_STEPS = 5
 """Turns of the event loop that a question needs to reach its answer."""
-VIEW_TYPES = {kind.__name__: kind for kind in get_args(View)}
+VIEW_TYPES = {kind.__name__: kind for kind in get_args(View)} | {"Inspection": StoredInspection}
 
 
 @dataclass(frozen=True)
@@ -185,6 +186,8 @@ def _make_call(call: Call, *receivers: object) -> None:
     types = _get_argument_types(method.__func__) | {"view": VIEW_TYPES.get(call.view_type)}
     arguments = {name: msgspec.convert(value, types[name]) for name, value in call.arguments.items()}
     arguments |= {name: OPENED_S + arguments[name] for name in TIME_ARGUMENTS if name in arguments}
+    if isinstance(arguments.get("view"), StoredInspection):
+        [arguments["view"]] = restore_inspections([arguments["view"]])
     method(**arguments)
 
 

@@ -11,7 +11,7 @@ from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.prediction import simulate_node_stopped, simulate_server_in_maint
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import Inspection, InspectionRequest, InspectionTopic
 from console.ports.plugins import Context
 from plugins.keepalived import Keepalived
 from tests.cluster.pictures import AT, BACKENDS, calm, with_backend, with_balancer

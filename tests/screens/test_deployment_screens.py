@@ -13,8 +13,7 @@ from console.change.runbook.operator import RunbookEvent, StageQuestion
 from console.cluster.evidence.file_difference import list_changed_lines
 from console.cluster.snapshot.commands import CommandHost
 from console.cluster.snapshot.file_comparison import FileComparison, FileRights
-from console.cluster.snapshot.inspection import Inspection
-from console.cluster.snapshot.questions import CommandHostQuestion
+from console.cluster.snapshot.questions import CommandHostQuestion, Inspection
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from tests.change.runbook.deployed_files import EXAMPLE, NEW, OLD, SERVERS
 from tests.cluster.pictures import calm
@@ -40,8 +39,8 @@ def make_session() -> StillSession:
         found = FileComparison(source_mark="new", present_mark=mark, rights=RIGHTS, present_rights=RIGHTS)
         copy = make_copy_question(name, TASKS[f"1/{name}/2"].parameters)
         inspections += [
-            Inspection(request=CommandHostQuestion(name).request, command_host=CommandHost(), age_s=0.0),
-            Inspection(request=copy.request, file_comparison=found, age_s=0.0),
+            Inspection(request=CommandHostQuestion(name).request, answer=CommandHost(), age_s=0.0),
+            Inspection(request=copy.request, answer=found, age_s=0.0),
         ]
     session = StillSession(replace(calm(), inspections=(*calm().inspections, *inspections)))
     session.plugins.changed_lines["old", "new"] = list_changed_lines(OLD, NEW)

@@ -10,7 +10,8 @@ from console.change.operations.maintenance.data_proofs import MemberResynced
 from console.change.values.events import Event, EventKind
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import MemberState, ServiceState, Snapshot, SyncProgress
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic, OldDataState
+from console.cluster.snapshot.inspection import OldDataState
+from console.cluster.snapshot.questions import Inspection, InspectionRequest, InspectionTopic
 from tests.cluster.pictures import AT, calm, with_member
 from tests.memory.member_files import DEFAULT_DATA_DIRECTORY, DEFAULT_OPLOG, GIB, RENEWED_CERTIFICATE
 from tests.screens.approved import Gallery
@@ -26,12 +27,12 @@ def make_snapshot(old_data: OldDataState, **db3: object) -> Snapshot:
     snapshot = with_member(calm(), "db3", data_bytes=2 * GIB, disk_bytes=100 * GIB, disk_used_bytes=20 * GIB, **db3)
     certificate = replace(RENEWED_CERTIFICATE, defects=("it is not for db3, but for db2",))
     facts = {
-        "data_directory": replace(DEFAULT_DATA_DIRECTORY, old_data_state=old_data),
-        "oplog": DEFAULT_OPLOG,
-        "certificate": certificate,
+        InspectionTopic.DATA: replace(DEFAULT_DATA_DIRECTORY, old_data_state=old_data),
+        InspectionTopic.OPLOG: DEFAULT_OPLOG,
+        InspectionTopic.CERTIFICATE: certificate,
     }
     requests = [InspectionRequest(topic, "db3") for topic in InspectionTopic if topic is not InspectionTopic.STOP]
-    inspections = tuple(Inspection(request=request, **facts) for request in requests)
+    inspections = tuple(Inspection(request=request, answer=facts.get(request.topic)) for request in requests)
     nodes = tuple(replace(node, has_service=True, service_state=ServiceState.RUNNING) for node in snapshot.nodes)
     return assess_snapshot(replace(snapshot, nodes=nodes, inspections=inspections))
 

@@ -9,7 +9,13 @@ from console.change.engine.run import Confirmation
 from console.change.values.events import Event, EventKind
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Health
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import (
+    BackupLock,
+    Inspection,
+    InspectionRequest,
+    InspectionTopic,
+    OperationSearch,
+)
 from tests.cluster.pictures import AT, calm, with_member
 from tests.cluster.running import SLOW_QUERY, WRITE
 from tests.memory import WORLDS_BY_NAME, World
@@ -25,9 +31,10 @@ SCREENS = (
 )
 INSPECTIONS = (
     Inspection(
-        request=InspectionRequest(InspectionTopic.OPERATION, "db1", operation=SLOW_QUERY.id), operation=SLOW_QUERY
+        request=InspectionRequest(InspectionTopic.OPERATION, "db1", operation=SLOW_QUERY.id),
+        answer=OperationSearch(SLOW_QUERY),
     ),
-    Inspection(request=InspectionRequest(InspectionTopic.BACKUP_LOCK, "db1"), backup_lock_id="first"),
+    Inspection(request=InspectionRequest(InspectionTopic.BACKUP_LOCK, "db1"), answer=BackupLock("first")),
 )
 
 

@@ -13,7 +13,7 @@ from console.cluster.prediction import simulate_node_stopped, simulate_server_in
 from console.cluster.repair.attempts import Attempt, Attempts
 from console.cluster.snapshot import Admin, Health, Hold, ServiceState, Snapshot
 from console.cluster.snapshot.evidence import Evidence, Quote
-from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.questions import Inspection
 from console.cluster.snapshot.repair import Repair
 from console.cluster.verdict.next_step import list_faults
 from tests.change.repair.site import CACHE_ERROR

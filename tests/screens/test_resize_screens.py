@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Size, Snapshot
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.questions import Inspection, InspectionRequest, InspectionTopic
 from tests.cluster.pictures import calm, with_member, with_node
 from tests.memory.member_files import DEFAULT_CACHE, DEFAULT_DISK, GIB
 from tests.screens.approved import Gallery
@@ -26,10 +26,12 @@ def make_snapshot() -> Snapshot:
         snapshot, "db3", size=size, can_resize_live=True, has_disk_config=True, disk_usage_is_for_data_dir=True, **usage
     )
     facts = {
-        "cache": replace(DEFAULT_CACHE, size_bytes=8 * GIB, configured_bytes=8 * GIB),
-        "disk": replace(DEFAULT_DISK, used_bytes=94 * GIB),
+        InspectionTopic.CACHE: replace(DEFAULT_CACHE, size_bytes=8 * GIB, configured_bytes=8 * GIB),
+        InspectionTopic.DISK: replace(DEFAULT_DISK, used_bytes=94 * GIB),
     }
-    inspections = tuple(Inspection(request=InspectionRequest(topic, "db3"), **facts) for topic in InspectionTopic)
+    inspections = tuple(
+        Inspection(request=InspectionRequest(topic, "db3"), answer=facts.get(topic)) for topic in InspectionTopic
+    )
     return assess_snapshot(replace(snapshot, inspections=inspections))
 
 

@@ -25,8 +25,8 @@ from console.change.operations.nodes.preparation import (
     SetStartAtBoot,
     StartsAtBoot,
     TurnUnusedService,
+    get_join_inspection,
     is_unused,
-    make_join_question,
 )
 from console.change.operations.nodes.prepare_option import PREPARE_PARAMETER
 from console.change.operations.nodes.proofs import HasServiceState
@@ -37,6 +37,7 @@ from console.cluster.installations import list_differences
 from console.cluster.snapshot import Health, Node, ServiceState, Snapshot, SpareMember
 from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import Corrections, NeededFile, Preparation
+from console.cluster.snapshot.questions import NewHostFacts
 from console.cluster.snapshot.services import list_service_peers
 
 FILE_TIMEOUT_S = 60.0
@@ -51,9 +52,9 @@ def make_preparation_steps(
     node = snapshot.find_node(name)
     if node is None or not may_prepare(parameters):
         return ()
-    inspection = snapshot.get_inspection(make_join_question(name, role))
-    found = inspection.preparation
-    steps = [_make_boot_step(name, unit) for unit in inspection.units_to_enable]
+    facts = get_join_inspection(snapshot, name, role).answer or NewHostFacts()
+    found = facts.preparation
+    steps = [_make_boot_step(name, unit) for unit in facts.units_to_enable]
     if found and _needs_restart(snapshot, node, found):
         corrections = found.corrections
         if corrections and not (find_obstacle(snapshot, node, corrections) or _needs_person(snapshot, name, found)):

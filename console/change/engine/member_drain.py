@@ -23,10 +23,9 @@ from console.change.operations.members.operations import StepDown
 from console.change.values.events import join_sentences
 from console.change.values.plan import Plan, Step, make_wait_step
 from console.change.values.proof import Proof
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.member_clients import MIN_LONG_READ_S
 from console.cluster.snapshot.open_writes import OpenWrites
-from console.cluster.snapshot.questions import LongWritesQuestion, Question
+from console.cluster.snapshot.questions import Inspection, LongWritesQuestion, Question
 from console.watch.polling.polling import Poller
 
 CHOICES_ON_TIMEOUT = ("wait", "extend", long_writes.CUT_OFF, "undo")
@@ -68,7 +67,7 @@ class MemberDrain:
             snapshot = self._poller.snapshot()
             member = snapshot.find_member(question.node) or snapshot.find_member_of_service(question.node)
             if member and self._is_first_wait(question):
-                clients = (await self._read(question, MAX_READ_AGE_S)).member_clients
+                clients = (await self._read(question, MAX_READ_AGE_S)).answer
                 if clients and clients.long_reads:
                     yield self._make_wait(long_reads.NoLongReads(member.name, question.node), QUIET_READS_S)
         step_down = long_writes.find_step_down(steps)
@@ -132,9 +131,9 @@ class MemberDrain:
 
     async def _read_writes(self, address: str, max_age_s: float) -> OpenWrites | None:
         """Return the open writes of a member; None if they cannot be read."""
-        return (await self._read(LongWritesQuestion(address), max_age_s)).long_writes
+        return (await self._read(LongWritesQuestion(address), max_age_s)).answer
 
-    async def _read(self, question: Question, max_age_s: float) -> Inspection:
+    async def _read[AnswerT](self, question: Question[AnswerT], max_age_s: float) -> Inspection[AnswerT]:
         inspection = self._poller.snapshot().get_inspection(question) if max_age_s else None
         if inspection is None or inspection.age_s is None or inspection.age_s > max_age_s:
             inspection, _ = await self._poller.inspector.read(question)

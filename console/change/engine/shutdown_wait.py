@@ -52,7 +52,7 @@ class ShutdownWait:
         member = snapshot.find_member_of_service(node) if node else None
         if member is None or member.state is not MemberState.SECONDARY:
             return None
-        clients = snapshot.get_inspection(MemberClientsQuestion(node)).member_clients
+        clients = snapshot.get_inspection(MemberClientsQuestion(node)).answer
         return member if clients and is_worth_shortening(clients.shutdown_wait_s) else None
 
     async def shorten(self, number: int, member: Member) -> None:
@@ -121,7 +121,7 @@ class ShutdownWait:
                 inspection, _ = await self._cluster.poller.inspector.read(MemberClientsQuestion(node))
         except Refused, TimeoutError:
             return None
-        clients = inspection.member_clients
+        clients = inspection.answer
         if clients is None or clients.has_open_reads or clients.direct_clients or clients.comparison_problem:
             return None
         return clients.shutdown_wait_s if is_worth_shortening(clients.shutdown_wait_s) else None

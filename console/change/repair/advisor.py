@@ -27,8 +27,7 @@ from console.cluster.repair.order import add_repairs
 from console.cluster.site_model.symptoms import has_exited, is_timing_out
 from console.cluster.snapshot import Balancer, Health, Member, Snapshot
 from console.cluster.snapshot.activity import Activity
-from console.cluster.snapshot.inspection import InspectionTopic
-from console.cluster.snapshot.questions import ExtraReads, Question
+from console.cluster.snapshot.questions import ExtraReads, MachineQuestion, Question, get_verification
 from console.cluster.snapshot.repair import Repair
 from console.cluster.verdict.next_step import list_faults
 from console.cluster.verdict.verdict import Condition, assess_cluster
@@ -309,8 +308,8 @@ def _list_exited_nodes(snapshot: Snapshot) -> set[str]:
 
 
 def _list_unanswered_hosts(snapshot: Snapshot) -> set[str]:
-    tests = (answer for answer in snapshot.inspections if answer.request.topic is InspectionTopic.MACHINE)
-    return {test.request.member for test in tests if test.verification and test.verification.is_unanswered}
+    results = {test.request.member: get_verification(test) for test in snapshot.list_inspections(MachineQuestion)}
+    return {node for node, result in results.items() if result and result.is_unanswered}
 
 
 def _collect_questions(searches: list[RepairSearch]) -> set[Question]:

@@ -10,6 +10,7 @@ from console.change.values.plan import Check
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import (
     CertificateFilesQuestion,
+    CertificateTest,
     Question,
     ServedCertificateQuestion,
     TlsEndQuestion,
@@ -21,22 +22,23 @@ TLS_SELECTORS = (TLS_BALANCERS_SELECTOR, TLS_SERVERS_SELECTOR)
 PLACE_BY_ROLE = {"balancer": "on the load balancers", "app": "on the servers"}
 
 
-def get_tls_role(snapshot: Snapshot) -> str:
-    """Return the role on which the TLS of clients ends, `balancer` or `app`; empty if it is unknown."""
-    return snapshot.get_inspection(TlsEndQuestion()).tls_role
+def get_tls_role(snapshot: Snapshot) -> str | None:
+    """Return the role on which the TLS of clients ends, `balancer` or `app`; None if it is unknown."""
+    return snapshot.get_inspection(TlsEndQuestion()).answer
 
 
 def get_served_fingerprint(snapshot: Snapshot, name: str) -> str:
     """Return the fingerprint of the certificate that a node serves; empty if it is unknown."""
-    return next(iter(snapshot.get_inspection(ServedCertificateQuestion(name)).fingerprints), "")
+    test = snapshot.get_inspection(ServedCertificateQuestion(name)).answer
+    return next(iter(test.fingerprints), "") if test else ""
 
 
 def check_tls_end(snapshot: Snapshot) -> Check:
     inspection = snapshot.get_inspection(TlsEndQuestion())
     return Check(
         name="where the TLS of clients ends",
-        ok=bool(inspection.tls_role),
-        actual=PLACE_BY_ROLE.get(inspection.tls_role) or f"unknown: {inspection.problem}",
+        ok=inspection.answer is not None,
+        actual=PLACE_BY_ROLE[inspection.answer] if inspection.answer else f"unknown: {inspection.problem}",
         expected="known",
         fix="correct this, or renew the certificate by hand",
     )
@@ -50,20 +52,20 @@ def check_served_certificate(snapshot: Snapshot, name: str, old_fingerprint: str
     return _check_new(snapshot, ServedCertificateQuestion(name), old_fingerprint, f"certificate that {name} serves")
 
 
-def _check_new(snapshot: Snapshot, question: Question, old_fingerprint: str, title: str) -> Check:
+def _check_new(snapshot: Snapshot, question: Question[CertificateTest], old_fingerprint: str, title: str) -> Check:
     inspection = snapshot.get_inspection(question)
-    result = inspection.verification
     fix = "correct the files on its host"
     if isinstance(question, ServedCertificateQuestion):
         fix += ", and load them"
     failure = Check(name=title, ok=False, actual="", expected="new, and accepted by clients", fix=fix)
-    if result is None:
+    if inspection.answer is None:
         return replace(
             failure, actual=f"unknown: {inspection.problem}", fix="test it yourself, and then skip this stage"
         )
+    result = inspection.answer.verification
     if result.is_passed is False:
         return replace(failure, actual=result.detail)
-    if old_fingerprint in inspection.fingerprints:
+    if old_fingerprint in inspection.answer.fingerprints:
         fix += "; skip this stage if it was renewed before this run"
         return replace(failure, actual=f"unchanged: {result.detail}", fix=fix)
     warning = replace(failure, fix=result.fix, is_warning_only=True)

@@ -37,7 +37,9 @@ def list_host_questions(task: StageTask, snapshot: Snapshot) -> list[CommandHost
 
 def is_lab(snapshot: Snapshot) -> bool:
     """Whether the cluster is a lab, as far as the hosts have said so when asked for a command."""
-    return any(inspection.command_host and inspection.command_host.is_lab for inspection in snapshot.inspections)
+    return any(
+        inspection.answer and inspection.answer.is_lab for inspection in snapshot.list_inspections(CommandHostQuestion)
+    )
 
 
 def convert_to_manual_task(task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None) -> StageTask:
@@ -68,7 +70,7 @@ def _find_refusal(task: StageTask, snapshot: Snapshot, progress: RunbookProgress
         return "the file is on the machine of the operator who has started the run"
     if progress and any(parameter.type == "command" for parameter in _list_shared_parameters(task, progress)):
         return "the command comes from the run of another operator, and not from your copy of the runbook"
-    hosts = (snapshot.get_inspection(question).command_host for question in list_host_questions(task, snapshot))
+    hosts = (snapshot.get_inspection(question).answer for question in list_host_questions(task, snapshot))
     return next(filter(None, (run_command.find_refusal(host, task.stage.command_user) for host in hosts if host)), "")
 
 

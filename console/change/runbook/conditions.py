@@ -305,11 +305,12 @@ def list_condition_questions(
         return server_conditions.list_start_questions(snapshot)
     if condition == UPGRADE_PATH_CONDITION:
         return [questions.KernelsQuestion(version=str(values[VERSION_PARAMETER]))]
-    question = {
+    question_by_condition: dict[str, questions.Question] = {
         SAME_FILES_CONDITION: questions.InstallationsQuestion(),
         IDLE_CONDITION: questions.ClientWritesQuestion(),
         TLS_END_CONDITION: questions.TlsEndQuestion(),
         NEW_FILES_CONDITION: questions.CertificateFilesQuestion(target),
         NEW_CERTIFICATE_CONDITION: questions.ServedCertificateQuestion(target),
-    }.get(condition)
+    }
+    question = question_by_condition.get(condition)
     return [question] if question else []

@@ -112,7 +112,8 @@ class RunbookContext(Immutable):
         served = {name: get_served_fingerprint(snapshot, name) for name in targets}
         usual = next(filter(None, served.values()), "")  # a standby may listen only on the virtual address
         fingerprints = {name: fingerprint or usual for name, fingerprint in served.items()}
-        paths = {name: snapshot.get_inspection(CertificateFilesQuestion(name)).certificate_paths for name in targets}
+        tests = {name: snapshot.get_inspection(CertificateFilesQuestion(name)).answer for name in targets}
+        paths = {name: test.paths if test else () for name, test in tests.items()}
         chosen = events.TargetsChosen(stage=key, targets=targets, fingerprints=fingerprints, certificate_paths=paths)
         await self.record(chosen)
 

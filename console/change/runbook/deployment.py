@@ -167,9 +167,9 @@ def explain_needless_deployment(
     if any(not server.admin_states <= {Admin.READY} for server in servers):
         return None
     started = _list_started_servers(runbook, task, snapshot)
-    starts = [snapshot.get_inspection(ApplicationStartQuestion(name)).application_start for name in started]
+    starts = [snapshot.get_inspection(ApplicationStartQuestion(name)).answer for name in started]
     for question in questions:
-        found = snapshot.get_inspection(question).file_comparison
+        found = snapshot.get_inspection(question).answer
         if found is None or not found.is_unchanged:
             return None
         if found.changed_at and any(start.is_before(found.changed_at) for start in starts if start):
@@ -208,7 +208,7 @@ def list_differing_files(progress: RunbookProgress, snapshot: Snapshot) -> Itera
     for question in list_final_questions(progress, snapshot):
         inspection = snapshot.get_inspection(question)
         place = f"{question.path} on {get_machine_name(snapshot.nodes, question.node)}"
-        if inspection.file_comparison is None:
+        if inspection.answer is None:
             yield f"{place} could not be compared again: {inspection.problem}"
-        elif not inspection.file_comparison.is_unchanged:
+        elif not inspection.answer.is_unchanged:
             yield f"{place} differs from {question.source}, because one has changed meanwhile. Run this runbook again"

@@ -162,7 +162,7 @@ class Download:
         question = RebootNeedQuestion(self._hosts[machine])
         await self._session.poller.inspect(question)
         need = self._session.snapshot.get_inspection(question)
-        result = need.verification
+        result = need.answer
         if "always" in modes or ("auto" in modes and not (result and result.is_passed)):
             return f"{found}, but it is visited for a reboot"
         await self._context.record(events.MachineOmitted(stage=key, machine=machine, is_up_to_date=True))

@@ -54,7 +54,7 @@ def predict_patch(
     refusal = None
     for name, question in question_by_machine.items():
         inspection = snapshot.get_inspection(question)
-        if (updates := inspection.pending_updates) is None:
+        if (updates := inspection.answer) is None:
             notes.append((name, f"unknown until its lists are refreshed: {inspection.problem}"))
         else:
             pending = describe_updates(snapshot, name, updates)
@@ -100,7 +100,7 @@ def list_left_out_machines(snapshot: Snapshot, hosts: Mapping[str, str]) -> Iter
 
 def is_proposed_command(snapshot: Snapshot, node: str, command: str) -> bool:
     """Whether the console can run this text there, and would have proposed it."""
-    host = snapshot.get_inspection(CommandHostQuestion(node)).command_host
+    host = snapshot.get_inspection(CommandHostQuestion(node)).answer
     if host is None or host.is_lab or run_command.find_refusal(host, "root"):
         return False
     return bool(host.update_command) and command.strip() == host.update_command

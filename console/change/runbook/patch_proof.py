@@ -25,9 +25,9 @@ from console.change.runbook.patch_hosts import is_proposed_command, list_names, 
 from console.change.runbook.reboots import make_reboot_question
 from console.change.runbook.tables import CONSOLE_PLACE, StageTable
 from console.change.runbook.target import check_condition
-from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.packages import PendingUpdate, UpdateState
-from console.cluster.snapshot.questions import CommandHostQuestion, RebootNeedQuestion
+from console.cluster.snapshot.questions import CommandHostQuestion, Inspection, RebootNeedQuestion
 from console.ports.capabilities import supports
 from console.ports.protocols import Refused, ShellError
 from console.ports.protocols.reboot import InspectsHostBoot
@@ -108,7 +108,7 @@ class PatchObserver:
         judged = await self._read_kernel(task.key, machine, node)
         question = RebootNeedQuestion(node)
         await self._session.poller.inspect(question)
-        result = self._session.snapshot.get_inspection(question).verification
+        result = self._session.snapshot.get_inspection(question).answer
         if judged.has_failed or result is None or result.is_passed is not False:
             return judged
         message = f"yes, but another one is due ({result.detail})"
@@ -147,7 +147,7 @@ class PatchObserver:
         if not (written.packages and isinstance(written.command, str)):
             return False
         question = CommandHostQuestion(node)
-        if self._session.snapshot.get_inspection(question).command_host is None:  # it was silent at a resume
+        if self._session.snapshot.get_inspection(question).answer is None:  # it was silent at a resume
             await self._session.poller.inspect(question)
         return is_proposed_command(self._session.snapshot, node, task.fill_placeholders(written.command))
 
@@ -214,9 +214,9 @@ def make_updates_record(key: str, machine: str, updates: Sequence[PendingUpdate]
     return events.UpdatesRead(stage=key, machine=machine, pending=pending, held=list_names(updates, UpdateState.HELD))
 
 
-def make_omitted_reboot_record(key: str, machine: str, need: Inspection) -> events.RebootJudged:
+def make_omitted_reboot_record(key: str, machine: str, need: Inspection[Verification]) -> events.RebootJudged:
     """Return the record for a machine that was not rebooted, from the answer to a RebootNeedQuestion."""
-    result = need.verification
+    result = need.answer
     if result and result.is_passed is False:
         return events.RebootJudged(stage=key, machine=machine, message=f"no, but due ({result.detail})", is_due=True)
     if result and result.is_passed:

@@ -17,6 +17,6 @@ async def read_proposals(session: RunbookSession, runbook: Runbook) -> dict[str,
     nodes = (node for node in snapshot.nodes if node.has_shell and find_main_role(snapshot, node.name))
     questions = [CommandHostQuestion(node.name) for node in keep_one_per_machine(nodes)]
     await session.poller.inspect(*questions)
-    hosts = filter(None, (session.snapshot.get_inspection(question).command_host for question in questions))
+    hosts = filter(None, (session.snapshot.get_inspection(question).answer for question in questions))
     commands = {LAB_UPDATE_COMMAND if host.is_lab else host.update_command for host in hosts}
     return dict.fromkeys(names, commands.pop()) if len(commands) == 1 and "" not in commands else {}

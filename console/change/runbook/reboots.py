@@ -73,7 +73,7 @@ def explain_reboot(snapshot: Snapshot, task: StageTask) -> str:
     if (question := make_reboot_question(snapshot, task)) is None:
         return ""
     inspection = snapshot.get_inspection(question)
-    result = inspection.verification
+    result = inspection.answer
     if result and result.is_passed is False:
         return f"a reboot is due: {result.detail}"
     return f"a reboot may be due: {result.detail if result else inspection.problem}"

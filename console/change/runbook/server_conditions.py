@@ -8,7 +8,7 @@ from console.change.values.plan import Check
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Admin, AppServer, Snapshot, SuccessState
 from console.cluster.snapshot.inspection import Verification
-from console.cluster.snapshot.questions import ClientWritesQuestion, StartQuestion
+from console.cluster.snapshot.questions import ClientWritesQuestion, StartQuestion, get_verification
 
 
 def list_pooled_servers(snapshot: Snapshot) -> list[AppServer]:
@@ -24,7 +24,7 @@ def check_servers_would_start(snapshot: Snapshot) -> Check:
     faults = []
     untested = []
     for question in list_start_questions(snapshot):
-        result = snapshot.get_inspection(question).verification
+        result = get_verification(snapshot.get_inspection(question))
         if result is None or result.is_passed is None:
             untested.append(question.node)
         elif not result.is_passed:
@@ -58,8 +58,8 @@ def list_reachable_servers(snapshot: Snapshot) -> list[str]:
 def check_servers_are_idle(snapshot: Snapshot) -> Check:
     """Check that no client reaches a server, and that nothing writes to the database."""
     inspection = snapshot.get_inspection(ClientWritesQuestion())
-    result = inspection.verification or Verification(None, f"unknown: {inspection.problem}")
-    fix = "end the task that writes" if inspection.verification else "make sure of it yourself, and skip this stage"
+    result = inspection.answer or Verification(None, f"unknown: {inspection.problem}")
+    fix = "end the task that writes" if inspection.answer else "make sure of it yourself, and skip this stage"
     if snapshot.unmanaged_balancer:
         if snapshot.availability.requests.result is not SuccessState.NO:
             result = Verification(None, "unknown, the site does not seem to be closed")

@@ -192,7 +192,7 @@ class StageRunner:
         boot_id = node.boot_id if node else ""
         for question in list_start_questions_of_target(self._progress.runbook, snapshot, task):
             await self._session.poller.inspect(question)
-            start = self._session.snapshot.get_inspection(question).application_start
+            start = self._session.snapshot.get_inspection(question).answer
             reached = replace(reached, is_start_known=start is not None)
         return replace(reached, boot_id=boot_id, versions=versions or None, failing_tests=failing_tests or None)
 
@@ -369,7 +369,7 @@ class StageRunner:
         if reason := explain_needless_reboot(snapshot, task, self._progress):
             return reason
         if question := make_reboot_question(snapshot, task):
-            result = (await self._context.read_cluster(question)).get_inspection(question).verification
+            result = (await self._context.read_cluster(question)).get_inspection(question).answer
             if result and result.is_passed:
                 return result.detail
         if list_nodes_in_service(snapshot, task.nodes[0]) and task.key not in self._rechecked_keys:

@@ -64,7 +64,7 @@ def _make_url_question(snapshot: Snapshot, task: StageTask) -> UrlQuestion:
 def check_url(snapshot: Snapshot, task: StageTask) -> Check:
     question = _make_url_question(snapshot, task)
     inspection = snapshot.get_inspection(question)
-    result = inspection.verification
+    result = inspection.answer
     place = f" on {question.node or 'the site'}" if question.url.startswith("/") else ""
     text = f" with '{clean(question.text)}'" if question.text else ""
     return Check(
@@ -89,7 +89,7 @@ def check_restarted(snapshot: Snapshot, task: StageTask, progress: RunbookProgre
     if progress is None or worked_at is None or inspection.is_pending:
         is_impossible = check_restart_is_impossible(snapshot, server).ok
         return replace(check, ok=not is_impossible, actual="a person must restart it" if is_impossible else "restarts")
-    if start := inspection.application_start:
+    if start := inspection.answer:
         if start.is_before(worked_at):
             actual = f"{start.name} has run since {format_time(start.started_at)}, and may still have the old files"
             return replace(check, ok=False, actual=actual, fix=f"restart {start.name} on {server}, and retry")
@@ -132,7 +132,7 @@ def check_series(snapshot: Snapshot, task: StageTask, progress: RunbookProgress 
     for member in _list_installed_members(snapshot, task):
         inspection = snapshot.get_inspection(InstalledVersionQuestion(member))
         before = progress.versions.get(member, "") if progress else ""
-        installed = clean(inspection.installed_version)
+        installed = clean(inspection.answer or "")
         if not (before and installed):
             actual = f"not checked: {inspection.problem or 'its former version is unknown'}"
             return Check(name=name, ok=False, actual=actual, expected="unchanged", is_warning_only=True)

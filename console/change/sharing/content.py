@@ -17,7 +17,7 @@ from console.change.journal import events
 from console.change.journal.record import Record, make_fields, make_record
 from console.change.values.plan import Plan
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.stored import StoredInspection, StoredSnapshot
 from console.watch.team.summaries import ALTERED_DOCUMENT_MESSAGE, FORMAT_VERSION, RunId, UnixTime
 
 MAX_UNCOMPRESSED_BYTES = 32 * 2**20
@@ -89,8 +89,8 @@ class PlanInput(Immutable, kw_only=True):
 
     version: int = FORMAT_VERSION
     parameters: dict[str, str | int | float]
-    stored_snapshot: Snapshot = msgspec.field(name="snapshot")
-    stop_inspections: tuple[Inspection, ...] = ()
+    stored_snapshot: StoredSnapshot = msgspec.field(name="snapshot")
+    stop_inspections: tuple[StoredInspection, ...] = ()
     """The inspections that versions up to 0.7.0 stored outside the snapshot."""
     steps_hash: str
 
@@ -99,7 +99,7 @@ class PlanInput(Immutable, kw_only=True):
         shared = replace(snapshot, evidence=(), reboot_reports=())  # not all operators may read the logs
         return cls(
             parameters=dict(plan.parameters),
-            stored_snapshot=map_texts(shared, to_stored_text),
+            stored_snapshot=StoredSnapshot.from_snapshot(map_texts(shared, to_stored_text)),
             steps_hash=hash_steps(plan),
         )
 
@@ -107,7 +107,7 @@ class PlanInput(Immutable, kw_only=True):
     def snapshot(self) -> Snapshot:
         stored = self.stored_snapshot
         whole = replace(stored, inspections=(*stored.inspections, *self.stop_inspections))
-        return cast(Snapshot, map_texts(whole, from_stored_text))
+        return cast(Snapshot, map_texts(whole.restore(), from_stored_text))
 
 
 def hash_steps(plan: Plan) -> str:

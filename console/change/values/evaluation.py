@@ -1,35 +1,16 @@
 """The ways to evaluate a proof that several actions share."""
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any, ClassVar
 
 from console.change.values.plan import Check, describe_blocking_checks
 from console.change.values.proof import ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot, SpareMember
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.questions import (
-    BackupLockQuestion,
-    CacheQuestion,
-    CertificateQuestion,
-    DiskQuestion,
-    OperationQuestion,
-    OplogQuestion,
+    Inspection,
     Question,
 )
-
-FACTS_BY_QUESTION: Mapping[type[Question], Callable[[Inspection], object]] = {
-    OplogQuestion: lambda inspection: inspection.oplog,
-    CacheQuestion: lambda inspection: inspection.cache,
-    DiskQuestion: lambda inspection: inspection.disk,
-    CertificateQuestion: lambda inspection: inspection.certificate,
-    OperationQuestion: lambda inspection: None if inspection.problem else inspection,
-    BackupLockQuestion: lambda inspection: None if inspection.problem else inspection,
-}
-"""Selects the facts that a proof compares from an inspection, or None if they were not read.
-
-Where absence is a fact too, it selects the whole inspection.
-"""
 
 
 class InspectionProofMixin:
@@ -45,10 +26,9 @@ class InspectionProofMixin:
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.question)
-        facts = FACTS_BY_QUESTION[type(self.question)](inspection)
-        if facts is None or is_outdated(inspection.age_s, since_s):
+        if inspection.answer is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
-        return self.compare(facts)
+        return self.compare(inspection.answer)
 
     @abstractmethod
     def compare(self, facts: Any) -> ProofResult:

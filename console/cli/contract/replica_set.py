@@ -9,7 +9,8 @@ from msgspec.structs import replace
 from console.cli.contract.behaviour import PluginFixture, Suite, expect, expect_raw_output, expect_refusal, poll_until
 from console.cluster.configuration import difference
 from console.cluster.snapshot import Health, MemberState
-from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, InspectionTopic
+from console.cluster.snapshot.inspection import DataDirectory
+from console.cluster.snapshot.questions import InspectionRequest, InspectionTopic
 from console.cluster.views import MemberConfig, MemberView
 from console.ports import protocols
 

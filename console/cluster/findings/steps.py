@@ -28,6 +28,7 @@ from console.cluster.snapshot import (
     Snapshot,
     Traffic,
 )
+from console.cluster.snapshot.questions import get_verification
 
 UNREPAIRED_CODE = "server-not-repaired"
 
@@ -240,7 +241,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
     """
     unread = []
     full = []
-    tests = ((inspection.request.member, inspection.verification) for inspection in snapshot.inspections)
+    tests = ((inspection.request.member, get_verification(inspection)) for inspection in snapshot.inspections)
     rejected = {name for name, result in tests if result and result.is_passed is False}
     for name in sorted(names, key=lambda name: name in rejected):
         node = snapshot.find_node(name)

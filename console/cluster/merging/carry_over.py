@@ -3,8 +3,9 @@
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Health
-from console.cluster.snapshot.inspection import Inspection, InspectionTopic, StopFacts, Verification
+from console.cluster.snapshot.inspection import StopFacts, Verification
 from console.cluster.snapshot.installation import ComparedItemKind, Installation
+from console.cluster.snapshot.questions import HostTestResults, Inspection, InspectionTopic, NewMemberFacts
 from console.cluster.views import BalancerView, LeaseView, MemberView, View
 
 
@@ -39,8 +40,7 @@ def carry_over(before: View, view: View) -> View:
     if isinstance(view, Installation) and isinstance(before, Installation):
         return _keep_keys(before, view)
     if isinstance(view, Inspection) and isinstance(before, Inspection):
-        view = _keep_wrong_certificate(before, view)
-        return _keep_mismatches(before.stop, view) if before.stop else _keep_wrong_machine(before, view)
+        return replace(view, answer=_keep_mismatches(before, view))
     return view
 
 
@@ -72,10 +72,24 @@ def _keep_keys(before: Installation, view: Installation) -> Installation:
     return replace(view, items=tuple(items.values()))
 
 
-def _keep_mismatches(before: StopFacts, view: Inspection) -> Inspection:
-    """Return the inspection with the proved mismatches of the previous one, until the host answers again."""
+def _keep_mismatches(before: Inspection, view: Inspection) -> object:
+    """Return the new answer with the proved mismatches of the previous one, until the host answers again."""
+    match before.answer, view.answer:
+        case StopFacts(), _:
+            return _keep_stop_mismatches(before.answer, view)
+        case HostTestResults(), _:
+            return _keep_host_mismatches(before.answer, view)
+        case Verification() as old, Verification() as new:
+            return _find_lasting_mismatch(old, new) or new
+        case NewMemberFacts() as old, NewMemberFacts() as new:
+            kernel = _find_lasting_mismatch(old.verification, new.verification) or new.verification
+            return replace(new, verification=kernel)
+    return view.answer
+
+
+def _keep_stop_mismatches(before: StopFacts, view: Inspection[StopFacts]) -> StopFacts:
     untested = Verification(None, view.problem, is_unanswered=True)
-    now = view.stop or StopFacts(
+    now = view.answer or StopFacts(
         process=untested,
         configuration=before.configuration and untested,
         application=before.application and untested,
@@ -85,25 +99,31 @@ def _keep_mismatches(before: StopFacts, view: Inspection) -> Inspection:
     configuration = _find_lasting_mismatch(before.configuration, now.configuration) or now.configuration
     application = _find_lasting_mismatch(before.application, now.application) or now.application
     sized = _find_lasting_mismatch(before.sized_application, now.sized_application) or now.sized_application
-    facts = StopFacts(process=process, configuration=configuration, application=application, sized_application=sized)
-    return replace(view, stop=facts)
+    certificate = _find_lasting_mismatch(before.site_certificate, untested if view.problem else now.site_certificate)
+    return StopFacts(
+        process=process,
+        configuration=configuration,
+        application=application,
+        sized_application=sized,
+        site_certificate=certificate or now.site_certificate,
+    )
 
 
-def _keep_wrong_certificate(before: Inspection, view: Inspection) -> Inspection:
-    now = Verification(None, view.problem, is_unanswered=True) if view.problem else view.site_certificate
-    mismatch = _find_lasting_mismatch(before.site_certificate, now)
-    return replace(view, site_certificate=mismatch) if mismatch else view
-
-
-def _keep_wrong_machine(before: Inspection, view: Inspection) -> Inspection:
-    """Return the inspection with an earlier mismatch, if its test got no answer now.
+def _keep_host_mismatches(before: HostTestResults, view: Inspection[HostTestResults]) -> HostTestResults | None:
+    """Return the results with a wrong machine or certificate of the previous ones, if its test got no answer now.
 
     A bad file is not kept for a start: it may have been corrected, and a wrong refusal would block a repair.
     """
-    if view.request.topic is InspectionTopic.CONFIGURATION:
-        return view
-    mismatch = _find_lasting_mismatch(before.verification, view.verification)
-    return replace(view, verification=mismatch) if mismatch else view
+    now = view.answer or HostTestResults()
+    untested = Verification(None, view.problem, is_unanswered=True)
+    certificate = _find_lasting_mismatch(before.site_certificate, untested if view.problem else now.site_certificate)
+    is_start = view.request.topic is InspectionTopic.CONFIGURATION
+    machine = None if is_start else _find_lasting_mismatch(before.verification, now.verification)
+    if certificate is None and machine is None:
+        return view.answer
+    return HostTestResults(
+        verification=machine or now.verification, site_certificate=certificate or now.site_certificate
+    )
 
 
 def _find_lasting_mismatch(old: Verification | None, new: Verification | None) -> Verification | None:

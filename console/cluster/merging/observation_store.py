@@ -70,10 +70,10 @@ from console.cluster.snapshot import (
     Traffic,
 )
 from console.cluster.snapshot.failover import FailoverStatus
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.machines import find_shared_machine
 from console.cluster.snapshot.past import ReplicaSetHistory
+from console.cluster.snapshot.questions import Inspection
 from console.cluster.snapshot.services import list_service_nodes
 from console.cluster.views import (
     BalancerView,

@@ -64,7 +64,7 @@ def _verify_standby(host: FailoverStatus) -> Verification:
 
 def _test_database_access(snapshot: Snapshot, server: str) -> Iterator[ReadinessTest]:
     inspection = find_access_inspection(snapshot)
-    answers = inspection.database_access if inspection else ()
+    answers = (inspection and inspection.answer) or ()
     access = next((access for access in answers if access.server == server), None)
     if inspection is None or access is None:
         reason = "this server was not asked" if snapshot.find_reboot_report(server) else NOT_TESTED_YET

@@ -6,7 +6,7 @@ from console.base.values.address import split
 from console.base.values.text import join_names
 from console.cluster.snapshot import Admin, Health, Member, ReplicaSet, Snapshot
 from console.cluster.snapshot.database_access import ConnectionString, DatabaseAccess
-from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.questions import AccessQuestion, Inspection
 
 MAX_SHOWN_AGE_S = 150.0
 """The age up to which the servers' answers are shown.
@@ -21,16 +21,20 @@ def find_newest_access(
 ) -> tuple[DatabaseAccess, ...]:
     """The latest answers of the servers that cover these future members; empty if there are none."""
     inspection = find_access_inspection(snapshot, new_addresses)
-    return inspection.database_access if inspection and (inspection.age_s or 0.0) <= max_age_s else ()
+    if inspection is None or (inspection.age_s or 0.0) > max_age_s:
+        return ()
+    return inspection.answer or ()
 
 
-def find_access_inspection(snapshot: Snapshot, new_addresses: Iterable[str] = ()) -> Inspection | None:
+def find_access_inspection(
+    snapshot: Snapshot, new_addresses: Iterable[str] = ()
+) -> Inspection[tuple[DatabaseAccess, ...]] | None:
     needed = set(new_addresses)
-    for inspection in sorted(snapshot.inspections, key=lambda each: each.age_s or 0.0):
+    for inspection in sorted(snapshot.list_inspections(AccessQuestion), key=lambda each: each.age_s or 0.0):
         query = inspection.request.access_query
         if query is None or query.new_server:
             continue
-        if inspection.database_access and needed.issubset(query.new_addresses):
+        if inspection.answer and needed.issubset(query.new_addresses):
             return inspection
     return None
 

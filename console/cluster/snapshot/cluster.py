@@ -12,11 +12,10 @@ from console.base.values.text import pluralize
 from console.base.values.times import format_time, format_time_of_day
 from console.cluster.snapshot.activity import Activity, Effect
 from console.cluster.snapshot.evidence import Evidence
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolChanges
-from console.cluster.snapshot.questions import Question
+from console.cluster.snapshot.questions import Inspection, Question
 from console.cluster.snapshot.readiness import AcceptedRisk, RebootReport
 from console.cluster.snapshot.repair import Repair
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
@@ -344,11 +343,15 @@ class Snapshot(Immutable, kw_only=True):
         """The member of that name or address, or None."""
         return next((m for m in self.replica_set.members if name in (m.name, m.address)), None)
 
-    def get_inspection(self, question: Question) -> Inspection:
-        """Return the latest answer to a question. Before the first answer, that is an inspection without facts."""
+    def get_inspection[AnswerT](self, question: Question[AnswerT]) -> Inspection[AnswerT]:
+        """Return the latest answer to a question. Before the first answer, the inspection is pending."""
         request = question.request
         found = (inspection for inspection in self.inspections if inspection.request == request)
         return next(found, Inspection(request=request, problem=NOT_READ_YET_REASON))
+
+    def list_inspections[AnswerT](self, kind: type[Question[AnswerT]]) -> list[Inspection[AnswerT]]:
+        """Return the latest answers to all questions with the topic of this type."""
+        return [inspection for inspection in self.inspections if inspection.request.topic is kind.topic]
 
     def has_recent_answer(self, question: Question) -> bool:
         age_s = self.get_inspection(question).age_s

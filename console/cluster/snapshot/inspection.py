@@ -1,21 +1,11 @@
-"""Facts about a node that only some actions need. They are read only while a plan or a proof asks for them."""
+"""Facts about a node that plugins report, and that only some actions need. `questions.py` says how they are asked."""
 
 from datetime import datetime, timedelta
 from enum import StrEnum
 
 from msgspec import field
-from msgspec.structs import force_setattr
 
 from console.base.values.immutable import Immutable, Uncompared
-from console.base.values.reason import ReasonCode, classify
-from console.cluster.snapshot.commands import CommandHost, CommandState
-from console.cluster.snapshot.database_access import AccessQuery, DatabaseAccess
-from console.cluster.snapshot.disk import DiskFacts
-from console.cluster.snapshot.file_comparison import FileComparison
-from console.cluster.snapshot.member_clients import MemberClients
-from console.cluster.snapshot.open_writes import OpenWrites
-from console.cluster.snapshot.packages import PendingUpdate
-from console.cluster.snapshot.preparation import Preparation
 
 
 class RunningOperation(Immutable, kw_only=True):
@@ -49,113 +39,6 @@ class MemberOperations(Immutable, kw_only=True):
     """The ID of its backup lock; empty without one."""
     problem: str = ""
     """Why the operations cannot be read."""
-
-
-class InspectionTopic(StrEnum):
-    """What an inspection reads. Each question has a topic of its own, which is stored under this value."""
-
-    RELOAD = "reload"
-    """Only whether a load balancer can load its configuration."""
-    DATA = "data directory"
-    OPLOG = "oplog"
-    CACHE = "cache"
-    DISK = "disk"
-    SIZE = "size"
-    """Only in stored snapshots: both CACHE and DISK."""
-    CERTIFICATE = "certificate"
-    OPERATION = "operation"
-    BACKUP_LOCK = "backup lock"
-    COMPATIBILITY = "compatibility version"
-    """Only whether it may be changed."""
-    STOP = "stop"
-    """Whether the service of a node is the right one, and would start again."""
-    CONFIGURATION = "configuration"
-    MACHINE = "machine"
-    BALANCER_MACHINE = "balancer machine"
-    INSTALLATION_MACHINE = "installation machine"
-    DATABASE_ACCESS = "database access"
-    NEW_SERVER = "new server"
-    NEW_MEMBER = "new member"
-    LONG_WRITES = "long writes"
-    MEMBER_CLIENTS = "member clients"
-    INSTALLATIONS = "installations"
-    CLIENT_WRITES = "client writes"
-    TLS_END = "TLS end"
-    CERTIFICATE_FILES = "certificate files"
-    SERVED_CERTIFICATE = "served certificate"
-    KERNELS = "kernels"
-    COMMAND_HOST = "command host"
-    COMMAND_STATE = "command state"
-    REBOOT_NEED = "reboot need"
-    INSTALLED_VERSION = "installed version"
-    PENDING_UPDATES = "pending updates"
-    URL = "URL"
-    COPY = "copied file"
-    BACKUP = "former file"
-    APPLICATION_START = "start of the application"
-
-
-class HostTest(StrEnum):
-    """The four topics that stored requests can name in `host_test`."""
-
-    CONFIGURATION = "configuration"
-    MACHINE = "machine"
-    BALANCER_MACHINE = "balancer machine"
-    INSTALLATION_MACHINE = "installation machine"
-
-
-TOPIC_BY_STORED_NAME = {
-    **{test.value: InspectionTopic(test.value) for test in HostTest},
-    "app": InspectionTopic.NEW_SERVER,
-    "member": InspectionTopic.NEW_MEMBER,
-    "LongWritesQuestion": InspectionTopic.LONG_WRITES,
-    "MemberClientsQuestion": InspectionTopic.MEMBER_CLIENTS,
-    "InstallationsQuestion": InspectionTopic.INSTALLATIONS,
-    "ClientWritesQuestion": InspectionTopic.CLIENT_WRITES,
-    "TlsEndQuestion": InspectionTopic.TLS_END,
-    "CertificateFilesQuestion": InspectionTopic.CERTIFICATE_FILES,
-    "ServedCertificateQuestion": InspectionTopic.SERVED_CERTIFICATE,
-    "KernelsQuestion": InspectionTopic.KERNELS,
-}
-"""Up to 0.7.0, these were stored with the topic STOP, and named in `host_test`, `joining_role` or `operation`."""
-
-
-class InspectionRequest(Immutable):
-    """What to read, and where: a question as plugins get it, and as it is stored."""
-
-    topic: InspectionTopic
-    member: str
-    """The name of its node; empty for the whole set."""
-    path: str = ""
-    """A data directory that a plan has identified, to read it while the member is stopped."""
-    operation: str = ""
-    """The ID of a running operation."""
-    includes_stop: bool = False
-    """Only in stored requests: the topic STOP was read, too."""
-    host_test: HostTest | None = None
-    """Only in stored requests, where it names the topic."""
-    access_query: AccessQuery | None = None
-    """What the application servers are asked about their access to the database."""
-    joining_role: str = ""
-    """Only in stored requests, where it names the topic."""
-    version: str = ""
-    """The version of the database that the kernels must be able to run."""
-
-    def __post_init__(self) -> None:
-        """Give a stored request its present topic, so that it equals the request of its question."""
-        if self.topic is not InspectionTopic.STOP:
-            return
-        if self.access_query is not None:
-            force_setattr(self, "topic", InspectionTopic.DATABASE_ACCESS)
-        elif topic := TOPIC_BY_STORED_NAME.get(self.host_test or self.joining_role or self.operation):
-            present = InspectionRequest(topic, self.member, version=self.path)
-            for name in self.__struct_fields__:
-                force_setattr(self, name, getattr(present, name))
-
-    @property
-    def subject(self) -> str:
-        """The topic and the node of the inspection, such as "oplog of db1"."""
-        return f"{self.topic} of {self.member or 'the cluster'}"
 
 
 class DataDirectory(Immutable):
@@ -288,6 +171,8 @@ class StopFacts(Immutable, kw_only=True):
     """
     sized_application: Verification | None = None
     """The same test for the unit or container that gets the size of the server."""
+    site_certificate: Verification | None = None
+    """The test that clients would accept the certificate that it loads next; None if there is nothing to report."""
 
 
 class ApplicationStart(Immutable):
@@ -301,66 +186,3 @@ class ApplicationStart(Immutable):
 
     def is_before(self, moment: datetime) -> bool:
         return self.started_at + timedelta(seconds=1) < moment
-
-
-class Inspection(Immutable, kw_only=True):
-    """The facts of the requested topic, or the problem that prevents its action."""
-
-    request: InspectionRequest
-    problem: str = ""
-    data_directory: DataDirectoryInfo | None = field(default=None, name="data")
-    oplog: OplogInfo | None = None
-    cache: CacheFacts | None = None
-    disk: DiskFacts | None = None
-    certificate: CertificateInfo | None = None
-    operation: RunningOperation | None = None
-    """None if it does not run."""
-    long_writes: OpenWrites | None = None
-    """None if the plugin cannot list them."""
-    member_clients: MemberClients | None = None
-    """None if the plugin cannot list them, or if the node is no member that can have clients."""
-    backup_lock_id: str = field(default="", name="backup_lock")
-    """Its ID; empty without a lock."""
-    preparation: Preparation | None = None
-    """Of a new node; None if there is nothing to compare."""
-    units_to_enable: tuple[str, ...] = ()
-    """Those that the operator can enable, so that a new node starts at boot."""
-    ip_by_balancer: tuple[tuple[str, str], ...] = ()
-    """The address of a new server as each load balancer resolves its name; empty where it does not."""
-    balancers_without_answer: tuple[str, ...] = ()
-    """The load balancers for which the lookup of that name got no answer."""
-    stop: StopFacts | None = None
-    verification: Verification | None = None
-    """The result of a topic that is a single test; None if there is nothing to test."""
-    site_certificate: Verification | None = None
-    """Clients would accept what a load balancer or a server loads next; None if there is nothing to report."""
-    fingerprints: tuple[str, ...] = ()
-    """Of the certificates that `verification` is about."""
-    certificate_paths: tuple[str, ...] = ()
-    """The files with these certificates, and with their keys."""
-    tls_role: str = ""
-    """The role of the nodes on which the TLS of clients ends."""
-    database_access: tuple[DatabaseAccess, ...] = ()
-    command_host: CommandHost | None = None
-    command_state: CommandState | None = None
-    file_comparison: FileComparison | None = None
-    application_start: ApplicationStart | None = None
-    pending_updates: tuple[PendingUpdate, ...] | None = None
-    installed_version: str = ""
-    """Of the program that a member would run at its next start."""
-    age_s: Uncompared[float | None] = None
-
-    @property
-    def is_pending(self) -> bool:
-        """Whether its first read has not ended yet."""
-        return classify(self.problem).code is ReasonCode.NOT_READ
-
-    @property
-    def has_failed(self) -> bool:
-        """Whether it was read, and has a problem."""
-        return bool(self.problem) and not self.is_pending
-
-    @property
-    def request_key(self) -> str:
-        """A unique name for its request."""
-        return repr(self.request)

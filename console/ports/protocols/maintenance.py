@@ -4,8 +4,9 @@ from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
 from console.cluster.snapshot import OldData
-from console.cluster.snapshot.inspection import DataDirectory, Inspection, InspectionRequest, MemberOperations
+from console.cluster.snapshot.inspection import DataDirectory, MemberOperations
 from console.cluster.snapshot.preparation import Preparation
+from console.cluster.snapshot.questions import Inspection, InspectionRequest
 from console.ports.protocols.declaration import register_capability
 
 
@@ -14,7 +15,11 @@ class InspectsMembers(Protocol):
     """A replica set plugin that reads what a plan for maintenance needs."""
 
     async def inspect(self, request: InspectionRequest) -> Inspection:
-        """Return the facts of the topic. Raises Refused if they cannot be read, or may not be changed."""
+        """Return the facts of the topic as `answer`. Raises Refused if they cannot be read, or may not be changed.
+
+        DATA has a `DataDirectoryInfo`, OPLOG an `OplogInfo`, CACHE `CacheFacts`, CERTIFICATE a `CertificateInfo`,
+        OPERATION an `OperationSearch`, BACKUP_LOCK a `BackupLock`, and COMPATIBILITY no answer.
+        """
 
 
 @runtime_checkable

@@ -7,7 +7,7 @@ from functools import partial
 
 from console.base.system.tasks import run_together
 from console.cluster.layout import NodeLine
-from console.cluster.snapshot.inspection import InspectionTopic
+from console.cluster.snapshot.questions import InspectionTopic
 from console.ports.protocols import FailoverPort
 from console.watch.connections.row import TEST_TIMEOUT_S, CheckFailed, CheckSkipped, CheckWarned, ConnectionTester
 from console.watch.inspection.hosts import HostList

@@ -4,8 +4,8 @@ A reload needs two plugins: the load balancer and the service test the files, an
 """
 
 from console.base.system.tasks import run_together
-from console.cluster.snapshot.inspection import Inspection, StopFacts, Verification
-from console.cluster.snapshot.questions import ReloadQuestion
+from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.questions import ReloadFacts, ReloadQuestion
 from console.ports.protocols import ChecksConfiguration, Refused, ReloadsService
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.watch.inspection.configuration_checks import UNSUPPORTED, read_program_name, verify_node_configuration
@@ -58,10 +58,7 @@ class BalancerReloader:
             return None if verdict.is_passed else verdict
         return None
 
-    async def inspect(self, question: ReloadQuestion) -> Inspection:
+    async def inspect(self, question: ReloadQuestion) -> ReloadFacts:
         unchecked = await self.check_configuration(question.node)
         await self.get_service(question.node).require_reload_permission()
-        return Inspection(
-            request=question.request,
-            stop=StopFacts(process=UNSUPPORTED, configuration=unchecked) if unchecked else None,
-        )
+        return ReloadFacts(unchecked)

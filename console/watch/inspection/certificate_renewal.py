@@ -20,8 +20,8 @@ from console.base.system.tls import format_fingerprint
 from console.base.values.address import split
 from console.base.values.reason import ReasonCode, classify
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Inspection, Verification
-from console.cluster.snapshot.questions import Question
+from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.questions import CertificateTest, Question
 from console.ports.capabilities import supports
 from console.ports.protocols import JudgesCertificates, OfferedCertificate, ReadsCertificates, Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
@@ -56,18 +56,18 @@ class RenewalInspector:
         self._plugins = plugins
         self._snapshot = snapshot
 
-    async def inspect_tls_end(self, question: Question) -> Inspection:
+    async def inspect_tls_end(self, question: Question) -> str:
         balancers = self._snapshot.managed_balancers
         groups = await run_together(*(self._read_files(balancer.name) for balancer in balancers))
         files = [file for group in groups for file in group]
         if not any(map(self._has_port_of_probe, files)) and await self._is_passed_through():
-            return Inspection(request=question.request, tls_role="app")
+            return "app"
         if not files:
             fix = ": ask the owner of the load balancer to renew it" if self._snapshot.unmanaged_balancer else ""
             raise Refused(f"no load balancer or server has the certificate that the probe gets{fix}")
-        return Inspection(request=question.request, tls_role="balancer")
+        return "balancer"
 
-    async def inspect_files(self, question: Question) -> Inspection:
+    async def inspect_files(self, question: Question) -> CertificateTest:
         """Test the certificates in the files of a node.
 
         Files that their program rejects have failed, and are not unknown.
@@ -78,9 +78,9 @@ class RenewalInspector:
             reason = classify(str(refusal))
             if reason.code is not ReasonCode.CONFIGURATION:
                 raise
-            return Inspection(request=question.request, verification=Verification(False, hide_secrets(reason.problem)))
+            return CertificateTest(verification=Verification(False, hide_secrets(reason.problem)))
 
-    async def _judge_files(self, question: Question) -> Inspection:
+    async def _judge_files(self, question: Question) -> CertificateTest:
         read = self._read_files if question.node in self._plugins.balancers else self._read_server_files
         files = await read(question.node)
         ports = {port for _, port in self._list_addresses(question.node)} or {self._probe.get_port()}
@@ -94,9 +94,7 @@ class RenewalInspector:
         preferred = (file for _, group in suitable for file in group if not file.is_fallback)
         fingerprints = tuple(format_fingerprint(file.chain[0]) for file in preferred)
         paths = tuple(dict.fromkeys(path for file in certificates for path in (file.path, file.key_path) if path))
-        return Inspection(
-            request=question.request, verification=result, fingerprints=fingerprints, certificate_paths=paths
-        )
+        return CertificateTest(verification=result, fingerprints=fingerprints, paths=paths)
 
     async def find_server_defect(self, question: Question) -> Verification | None:
         """Return a failure if clients get this server's certificate and accept it, but not the one in its files."""
@@ -104,19 +102,19 @@ class RenewalInspector:
         if not any(await run_together(*(self._probe.try_handshake(*each) for each in addresses))):
             return None
         result = (await self._judge_files(question)).verification
-        if result is None or result.is_passed is not False:
+        if result.is_passed is not False:
             return None
-        if (await self.inspect_tls_end(question)).tls_role != "app":
+        if await self.inspect_tls_end(question) != "app":
             return None
         return Verification(False, result.detail, DEFECT_FIX)
 
-    async def inspect_served(self, question: Question) -> Inspection:
+    async def inspect_served(self, question: Question) -> CertificateTest:
         for address, port in self._list_addresses(question.node):
             certificate = await self._probe.fetch_certificate(address, port)
             if certificate and (is_accepted := await self._probe.try_handshake(address, port)) is not None:
                 result = self._describe_handshake(certificate, is_accepted=is_accepted)
                 fingerprints = (format_fingerprint(certificate),)
-                return Inspection(request=question.request, verification=result, fingerprints=fingerprints)
+                return CertificateTest(verification=result, fingerprints=fingerprints)
         raise Refused(f"this console gets no TLS connection to {question.node}")
 
     def _describe_handshake(self, certificate: bytes, *, is_accepted: bool) -> Verification:

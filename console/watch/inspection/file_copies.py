@@ -17,7 +17,7 @@ from console.base.values.bytesize import format_bytes
 from console.base.values.immutable import Immutable
 from console.cluster.snapshot import questions
 from console.cluster.snapshot.file_comparison import FileComparison, FileRights
-from console.cluster.snapshot.inspection import Inspection, Verification
+from console.cluster.snapshot.inspection import Verification
 from console.cluster.snapshot.preparation import NeededFile
 from console.ports.host_preparation import HostFiles
 from console.ports.protocols import Refused
@@ -84,7 +84,7 @@ class CopyInspector:
     def __init__(self, plugins: PluginInstances) -> None:
         self._plugins = plugins
 
-    async def inspect_copy(self, question: questions.CopyQuestion) -> Inspection:
+    async def inspect_copy(self, question: questions.CopyQuestion) -> FileComparison:
         files = await open_real_files(self._plugins, question.node)
         source = await read_source(question.source)
         place = await files.examine(question.path, question.owner)
@@ -99,13 +99,13 @@ class CopyInspector:
         marks = comparison.present_mark, source.mark
         if comparison.present_mark != source.mark and marks not in self._plugins.changed_lines:
             self._plugins.changed_lines[marks] = await _read_changed_lines(files, question.path, source, comparison)
-        return Inspection(request=question.request, file_comparison=comparison)
+        return comparison
 
-    async def inspect_backup(self, question: questions.BackupQuestion) -> Inspection:
+    async def inspect_backup(self, question: questions.BackupQuestion) -> Verification:
         """Test that the host still keeps what was at the path before the copy."""
         files = await open_real_files(self._plugins, question.node)
         is_kept = await files.has_backup(NeededFile(path=question.path, backup_number=question.backup_number))
-        return Inspection(request=question.request, verification=Verification(is_kept, "kept" if is_kept else "none"))
+        return Verification(is_kept, "kept" if is_kept else "none")
 
 
 async def _read_changed_lines(

@@ -7,9 +7,14 @@ from console.base.system.tasks import run_together
 from console.base.values.address import is_ip, split
 from console.cluster.installations import list_differences
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Inspection, InspectionTopic
 from console.cluster.snapshot.preparation import Preparation
-from console.cluster.snapshot.questions import NewMemberQuestion, NewServerQuestion
+from console.cluster.snapshot.questions import (
+    InspectionTopic,
+    NewMemberFacts,
+    NewMemberQuestion,
+    NewServerFacts,
+    NewServerQuestion,
+)
 from console.ports.capabilities import supports
 from console.ports.protocols import ComparesNewMembers, ShellError
 from console.watch.inspection.corrections import compare_keys, examine_files, list_units_to_enable
@@ -32,21 +37,20 @@ class JoinInspector:
         self._get_snapshot = get_snapshot
         self._read_installations = read_installations
 
-    async def inspect_server(self, question: NewServerQuestion) -> Inspection:
+    async def inspect_server(self, question: NewServerQuestion) -> NewServerFacts:
         ips, preparation, units = await run_together(
             self._resolve(question.node),
             self._compare_server(question.node),
             list_units_to_enable(self._plugins, question.node),
         )
-        return Inspection(
-            request=question.request,
+        return NewServerFacts(
             preparation=preparation,
             units_to_enable=units,
             ip_by_balancer=tuple((balancer, ip) for balancer, ip in ips.items() if ip is not None),
             balancers_without_answer=tuple(balancer for balancer, ip in ips.items() if ip is None),
         )
 
-    async def inspect_member(self, question: NewMemberQuestion) -> Inspection:
+    async def inspect_member(self, question: NewMemberQuestion) -> NewMemberFacts:
         """Compare a new member with its peers, and test its kernel. Raises Refused."""
         snapshot = self._get_snapshot()
         primary = snapshot.replica_set.primary
@@ -55,7 +59,7 @@ class JoinInspector:
             verify_running_kernel(self._plugins, snapshot, question.node, primary.version if primary else ""),
             list_units_to_enable(self._plugins, question.node),
         )
-        return Inspection(request=question.request, preparation=preparation, verification=kernel, units_to_enable=units)
+        return NewMemberFacts(preparation=preparation, verification=kernel, units_to_enable=units)
 
     async def _compare_member(self, name: str) -> Preparation | None:
         replica_set = self._plugins.replica_set

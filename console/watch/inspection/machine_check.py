@@ -24,7 +24,8 @@ from console.cluster.identity.machines import (
 )
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import ServiceState
-from console.cluster.snapshot.inspection import InspectionTopic, Verification
+from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.questions import InspectionTopic
 from console.ports.capabilities import supports
 from console.ports.protocols import IdentifiesMachines, ShellError, UsesShell
 from console.watch.inspection.dns import resolve_hosts

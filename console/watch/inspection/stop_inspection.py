@@ -9,9 +9,16 @@ from console.base.system.tasks import run_together
 from console.base.values.address import split
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health, Node, Snapshot
-from console.cluster.snapshot.inspection import Inspection, InspectionTopic, StopFacts, Verification
+from console.cluster.snapshot.inspection import ApplicationStart, StopFacts, Verification
 from console.cluster.snapshot.machines import is_same_machine
-from console.cluster.snapshot.questions import ApplicationStartQuestion, MachineQuestion, StartQuestion, StopQuestion
+from console.cluster.snapshot.questions import (
+    ApplicationStartQuestion,
+    HostTestResults,
+    InspectionTopic,
+    MachineQuestion,
+    StartQuestion,
+    StopQuestion,
+)
 from console.cluster.snapshot.services import list_service_peers
 from console.ports.capabilities import supports
 from console.ports.protocols import (
@@ -40,27 +47,26 @@ class StopInspector:
         self._nodes = nodes
         self._get_snapshot = get_snapshot
 
-    async def inspect_machine(self, question: MachineQuestion) -> Inspection:
+    async def inspect_machine(self, question: MachineQuestion) -> HostTestResults:
         result = await self._verify_machine(question.topic, question.node)
-        return Inspection(request=question.request, verification=result)
+        return HostTestResults(verification=result)
 
-    async def inspect_start(self, question: StartQuestion) -> Inspection:
+    async def inspect_start(self, question: StartQuestion) -> HostTestResults:
         """Test the files that a node would load at its start. Raises Refused if the node has no service."""
         snapshot = self._get_snapshot()
         service = self._plugins.get_service(question.node)
         node = _require_node(snapshot, question.node)
         programs = _drop_running_programs(snapshot, node, self.list_programs(node))
         result = await verify_node_configuration(node.name, [*programs.values()], service, START_TEST_TIMEOUT_S)
-        return Inspection(request=question.request, verification=result)
+        return HostTestResults(verification=result)
 
-    async def inspect_application_start(self, question: ApplicationStartQuestion) -> Inspection:
+    async def inspect_application_start(self, question: ApplicationStartQuestion) -> ApplicationStart:
         """Read when the application of a server was started. Raises Refused if that cannot be read."""
         snapshot = self._get_snapshot()
         node = _require_node(snapshot, question.node)
-        start = await read_application_start(self._plugins, node, _list_server_ports(snapshot, node.name))
-        return Inspection(request=question.request, application_start=start)
+        return await read_application_start(self._plugins, node, _list_server_ports(snapshot, node.name))
 
-    async def inspect_stop(self, question: StopQuestion) -> Inspection:
+    async def inspect_stop(self, question: StopQuestion) -> StopFacts:
         """Test that the service runs this node, and would start again. Raises Refused if the node has no service."""
         name = question.node
         snapshot = self._get_snapshot()
@@ -83,10 +89,7 @@ class StopInspector:
             process = replace(application, is_port_elsewhere=process.is_port_elsewhere or application.is_port_elsewhere)
         others = await run_together(*map(self._verify_configuration, list_service_peers(snapshot.nodes, name)))
         configuration = combine_verifications([configuration, *others])
-        facts = StopFacts(
-            process=process, configuration=configuration, application=application, sized_application=sized
-        )
-        return Inspection(request=question.request, stop=facts)
+        return StopFacts(process=process, configuration=configuration, application=application, sized_application=sized)
 
     async def _verify_configuration(self, node: Node) -> Verification | None:
         programs = list(self.list_programs(node).values())

@@ -7,8 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from console.base.secrets import describe_error, hide_secrets
 from console.base.system.tasks import TaskOwner, run_together
 from console.base.values.reason import describe_timeout
-from console.cluster.snapshot.inspection import Inspection
-from console.cluster.snapshot.questions import AccessQuestion, Question
+from console.cluster.snapshot.questions import AccessQuestion, Inspection, Question
 from console.ports.protocols import Refused
 from console.watch.inspection.readers import InspectionReaders
 from console.watch.polling.kept_inspections import KeptInspection
@@ -70,7 +69,7 @@ class Inspector:
         """Read the answers to these questions side by side, each once."""
         await run_together(*map(self.read, set(filter(None, questions))))
 
-    async def read(self, question: Question) -> tuple[Inspection, float]:
+    async def read[AnswerT](self, question: Question[AnswerT]) -> tuple[Inspection[AnswerT], float]:
         """Read the answer now, publish it, and return it with the time at which the read began.
 
         A failure is not raised, but becomes the `problem` of the inspection.

@@ -11,8 +11,17 @@ import time
 
 from console.base.values.immutable import Immutable
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Inspection
-from console.cluster.snapshot.questions import AccessQuestion, MachineQuestion, Question, StartQuestion, StopQuestion
+from console.cluster.snapshot.database_access import DatabaseAccess
+from console.cluster.snapshot.inspection import StopFacts, Verification
+from console.cluster.snapshot.questions import (
+    AccessQuestion,
+    HostTestResults,
+    Inspection,
+    MachineQuestion,
+    Question,
+    StartQuestion,
+    StopQuestion,
+)
 from console.cluster.verdict.next_step import list_faults
 from console.watch.inspection.database_access import choose_servers
 from console.watch.inspection.stamps import read_stamps
@@ -44,11 +53,19 @@ async def read_question_stamps(plugins: PluginInstances, snapshot: Snapshot, que
 
 
 def _has_passed(inspection: Inspection) -> bool:
-    results = [inspection.verification, inspection.site_certificate]
-    if stop := inspection.stop:
-        results += [stop.process, stop.configuration, stop.application, stop.sized_application]
-    has_access_problem = any(
-        access.paths_problem or access.strings_problem or any(path.is_broken for path in access.paths)
-        for access in inspection.database_access
-    )
-    return not (inspection.problem or has_access_problem) and all(result.is_passed for result in results if result)
+    if inspection.problem:
+        return False
+    results: list[Verification | None] = []
+    match inspection.answer:
+        case StopFacts() as stop:
+            results += [stop.process, stop.configuration, stop.application, stop.sized_application]
+            results.append(stop.site_certificate)
+        case HostTestResults() as tests:
+            results += [tests.verification, tests.site_certificate]
+        case tuple() as accesses:
+            return not any(map(_has_access_problem, accesses))
+    return all(result.is_passed for result in results if result)
+
+
+def _has_access_problem(access: DatabaseAccess) -> bool:
+    return bool(access.paths_problem or access.strings_problem) or any(path.is_broken for path in access.paths)

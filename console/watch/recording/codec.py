@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from compression import zstd
 from contextlib import suppress
 from functools import partial
+from typing import cast
 
 import msgspec
 
@@ -14,6 +15,7 @@ from console.base.values.nested import map_texts
 from console.base.values.reason import convert_words, from_stored_text, to_stored_text
 from console.base.values.text import make_printable
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.stored import StoredSnapshot
 from console.watch.recording.database import Database, RecordingError
 from console.watch.recording.masking import mask_document
 
@@ -56,7 +58,7 @@ def decode[DecodedT](document: bytes, kind: type[DecodedT]) -> DecodedT | None:
     """The value, with texts that are safe to show; None if the document is invalid."""
     document = mask_document(document)
     try:
-        value = msgspec.json.decode(document, type=kind, strict=False)
+        value = _decode_json(document, kind)
         text = document.decode()
     except ValueError, msgspec.DecodeError, RecursionError:
         return None
@@ -108,6 +110,12 @@ def decompress_stream(
                 )
             database.unpack_budget_bytes = limit_bytes - len(document)
             yield document
+
+
+def _decode_json[DecodedT](document: bytes, kind: type[DecodedT]) -> DecodedT:
+    if kind is Snapshot:
+        return cast(DecodedT, msgspec.json.decode(document, type=StoredSnapshot, strict=False).restore())
+    return msgspec.json.decode(document, type=kind, strict=False)
 
 
 def _read_text(text: str) -> str:

@@ -13,6 +13,8 @@ import msgspec
 from console.base.values.masking import SECRET_MASK
 from console.base.values.reason import convert_words, from_stored_text, to_stored_text
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.questions import AccessQuestion
+from console.cluster.snapshot.stored import StoredSnapshot
 lazy from console.cluster.evidence.masking import mask_recorded_text
 
 QUOTING_FIELD_PATTERN = re.compile(
@@ -25,7 +27,8 @@ def mask_document(document: bytes) -> bytes:
     """Return a recorded document with its quotes masked again. An invalid document stays invalid."""
     if b'"strings":[{' in document:
         with suppress(ValueError, RecursionError):
-            for address in _find_false_hosts(msgspec.json.decode(document, type=Snapshot, strict=False)):
+            stored = msgspec.json.decode(document, type=StoredSnapshot, strict=False)
+            for address in _find_false_hosts(stored.restore()):
                 document = document.replace(msgspec.json.encode(address), msgspec.json.encode(SECRET_MASK))
     return QUOTING_FIELD_PATTERN.sub(lambda found: found[1] + _mask_string(found[2]), document)
 
@@ -45,7 +48,9 @@ def _find_false_hosts(snapshot: Snapshot) -> Iterator[str]:
     Version 0.4.0 could take the end of a password for the hosts of a connection string. None of them resolves.
     """
     members = {member.address for member in snapshot.replica_set.members}
-    for access in (access for inspection in snapshot.inspections for access in inspection.database_access):
+    for access in (
+        access for inspection in snapshot.list_inspections(AccessQuestion) for access in inspection.answer or ()
+    ):
         known = members | {path.address for path in access.paths if path.ips}
         for string in access.strings:
             if known.isdisjoint(string.addresses):

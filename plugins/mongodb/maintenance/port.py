@@ -50,15 +50,13 @@ class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
     async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
         match request.topic:
             case api.InspectionTopic.DATA:
-                return api.Inspection(
-                    request=request, data_directory=await self._inspect_data(request.member, request.path)
-                )
+                return api.Inspection(request=request, answer=await self._inspect_data(request.member, request.path))
             case api.InspectionTopic.OPLOG:
-                return api.Inspection(request=request, oplog=await self._inspect_oplog(request.member))
+                return api.Inspection(request=request, answer=await self._inspect_oplog(request.member))
             case api.InspectionTopic.CACHE:
-                return api.Inspection(request=request, cache=await self._inspect_cache(request.member))
+                return api.Inspection(request=request, answer=await self._inspect_cache(request.member))
             case api.InspectionTopic.CERTIFICATE:
-                return api.Inspection(request=request, certificate=await self._inspect_certificate(request.member))
+                return api.Inspection(request=request, answer=await self._inspect_certificate(request.member))
             case api.InspectionTopic.OPERATION:
                 return await self._inspect_operation(request)
             case api.InspectionTopic.BACKUP_LOCK:

@@ -65,12 +65,12 @@ class RunningOperationsMixin:
         _, found = await self._find_operation(request.member, request.operation)
         if found:
             await self._access.require_privilege(request.member, "killop")
-        return api.Inspection(request=request, operation=found and replace(found, query=""))
+        return api.Inspection(request=request, answer=api.OperationSearch(found and replace(found, query="")))
 
     async def _inspect_backup_lock(self, request: api.InspectionRequest) -> api.Inspection:
         if lock := (await self.list_operations(request.member)).backup_lock_id:
             await self._access.require_privilege(request.member, "unlock")
-        return api.Inspection(request=request, backup_lock_id=lock)
+        return api.Inspection(request=request, answer=api.BackupLock(lock or None))
 
     async def _find_operation(self, member: str, operation: str) -> tuple[str, api.RunningOperation | None]:
         process, running = await self._read_running(member, parse_operation_number(operation))

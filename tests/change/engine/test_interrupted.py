@@ -337,4 +337,4 @@ async def test_the_start_within_a_restart_is_tested_before_a_resume(session: Ses
     plan = session.make_plan("restart", "app2")
     world.config_error_by_node["app2"] = "unknown directive"
     snapshot = await read_for_recovery(session.poller, plan)
-    assert "unknown directive" in snapshot.get_inspection(StartQuestion("app2")).verification.detail
+    assert "unknown directive" in snapshot.get_inspection(StartQuestion("app2")).answer.verification.detail

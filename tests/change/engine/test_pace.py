@@ -50,7 +50,7 @@ async def test_a_quick_inspection_adds_no_read_and_no_time(tmp_path: Path) -> No
         snapshot = await session.poller.inspect_and_refresh(STOP_TEST, STOP_TEST, None)
         assert (len(reads), len(inspections)) == (1, 1)
         assert time.monotonic() - inspections[0] == pytest.approx(0.5, abs=0.05)
-        assert snapshot.get_inspection(STOP_TEST).stop
+        assert snapshot.get_inspection(STOP_TEST).answer
 
 
 async def test_the_states_are_read_again_after_a_slow_inspection(tmp_path: Path) -> None:
@@ -84,7 +84,7 @@ async def test_a_plan_reads_the_states_once_and_then_asks_the_hosts(tmp_path: Pa
         reads = delay_calls(session.poller, "read_sources", 0.1)
         snapshot = await session.refresh_for_plan("stop", "app2")
         assert len(reads) == 1
-        assert snapshot.get_inspection(STOP_TEST).stop
+        assert snapshot.get_inspection(STOP_TEST).answer
 
 
 async def test_the_proof_of_a_stop_is_read_at_once(tmp_path: Path) -> None:

@@ -39,7 +39,7 @@ def test_only_a_restart_loop_allows_a_stop_with_a_bad_file(has_exited: bool, hea
     snapshot = with_node(with_server(CALM, "app2", health=health), "app2", automatic_restart=restart)
     question = StopQuestion("app2")
     facts = StopFacts(process=Verification(True, "runs"), configuration=Verification(False, "syntax error"))
-    snapshot = replace(snapshot, inspections=(Inspection(request=question.request, stop=facts, age_s=0.1),))
+    snapshot = replace(snapshot, inspections=(Inspection(request=question.request, answer=facts, age_s=0.1),))
     assert judge(check_inspections(snapshot, [question], ()), "configuration of") == result
 
 

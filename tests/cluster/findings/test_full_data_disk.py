@@ -8,8 +8,8 @@ from console.cluster.merging.nodes import add_data_disk_usage
 from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import Finding, MemberState, Snapshot
 from console.cluster.snapshot.disk import DataDiskUsage
-from console.cluster.snapshot.inspection import Inspection, Verification
-from console.cluster.snapshot.questions import StartQuestion
+from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.questions import HostTestResults, Inspection, StartQuestion
 from console.cluster.verdict.next_step import suggest_next_step
 from tests.change.actions.nodes.stopped_nodes import stopped
 from tests.cluster.pictures import calm, with_member, with_node
@@ -84,7 +84,10 @@ def test_a_lost_majority_needs_a_member_that_can_be_started() -> None:
     lost = with_member(crash("db2", crash("db3")), "db1", state=MemberState.SECONDARY, writable=False)
     one_full = with_node(lost, "db2", data_disk=NO_SPACE)
     request = StartQuestion("db2").request
-    rejected = replace(lost, inspections=(Inspection(request=request, verification=Verification(False, "no key")),))
+    rejected = replace(
+        lost,
+        inspections=(Inspection(request=request, answer=HostTestResults(verification=Verification(False, "no key"))),),
+    )
     assert [advise(lost), advise(one_full), advise(rejected)] == ["start db2", "start db3", "start db3"]
     assert advise(with_node(one_full, "db3", data_disk=NO_SPACE)) == "free disk space on db2, then start it"
 

@@ -10,8 +10,8 @@ from console.cluster.merging.observation_store import assess_snapshot
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.snapshot.database_access import ConnectionString, DatabaseAccess, DatabasePath
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult, VirtualRouter
-from console.cluster.snapshot.inspection import Inspection, Verification
-from console.cluster.snapshot.questions import AccessQuestion
+from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.questions import AccessQuestion, Inspection
 from console.cluster.snapshot.readiness import AcceptedRisk, RebootReport
 from tests.cluster.pictures import with_balancer
 
@@ -53,7 +53,7 @@ def with_access(snapshot: Snapshot, blocked: str = "", named: str = "db1 db2 db3
         return DatabaseAccess(server=server, paths=tuple(paths), strings=(string,))
 
     answers = make_access("app1"), replace(make_access("app2", blocked, named), **changes), make_access("app3")
-    inspection = Inspection(request=AccessQuestion().request, database_access=answers, age_s=240.0)
+    inspection = Inspection(request=AccessQuestion().request, answer=answers, age_s=240.0)
     return assess_snapshot(replace(snapshot, inspections=(inspection,)))
 
 

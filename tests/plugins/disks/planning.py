@@ -21,7 +21,7 @@ def make_disk(plugin: str, shells: Any, path: str = "/data", **table: object) ->
 
 async def plan_growth(disk: api.DiskPort, size_bytes: int) -> DiskChange:
     inspection = api.Inspection(
-        request=api.InspectionRequest(api.InspectionTopic.DISK, "node"), disk=await disk.read_layers()
+        request=api.InspectionRequest(api.InspectionTopic.DISK, "node"), answer=await disk.read_layers()
     )
     node = Node(name="node", address="node", has_disk_config=True)
     return plan_disk_resize(replace(calm(), inspections=(inspection,)), node, size_bytes)

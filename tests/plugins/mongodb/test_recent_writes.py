@@ -24,7 +24,7 @@ async def test_the_writes_of_clients_are_found_but_not_those_of_a_console(tmp_pa
                 """As in the runbook's wait, a failed read is repeated."""
                 client[database].orders.insert_one({})
                 await session.poller.inspect(ClientWritesQuestion())
-                result = session.snapshot.get_inspection(ClientWritesQuestion()).verification
+                result = session.snapshot.get_inspection(ClientWritesQuestion()).answer
                 return result is not None and result.detail == detail
 
             assert await wait_until(lambda: is_reported("shop", "to shop.orders"), 60, interval_s=0.5)

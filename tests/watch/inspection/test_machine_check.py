@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.api import Machine, NodeLine, ServiceState, ServiceView, Verification
-from console.cluster.snapshot.inspection import InspectionTopic
+from console.cluster.snapshot.questions import InspectionTopic
 from console.cluster.views import ResolvedHostsView
 from console.watch.inspection.machine_check import MachineCheck
 from console.watch.instances.plugin_instances import PluginInstances

@@ -80,7 +80,10 @@ async def plan_new_server(session: Session, shells: Any) -> Plan:
     nodes = (replace(node, address="app4.test") if node.name == "app4" else node for node in snapshot.nodes)
     seen = replace(snapshot, balancers=tuple(balancers), nodes=tuple(nodes))
     plugins = replace(session.plugins, shells=shells, shell_name_by_node={"lb1": "lb1", "lb2": "lb2"})
-    inspection = await JoinInspector(plugins, lambda: seen, AsyncMock()).inspect_server(NewServerQuestion("app4"))
+    question = NewServerQuestion("app4")
+    inspection = question.make_inspection(
+        await JoinInspector(plugins, lambda: seen, AsyncMock()).inspect_server(question)
+    )
     return make_plan(session.plugins, replace(snapshot, inspections=(inspection,)), "add-server", "app4", {})
 
 

@@ -12,8 +12,7 @@ from console.api import ConnectionString, DatabaseAccess, DatabasePath, Health, 
 from console.cli.root import root
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.evidence import Quote
-from console.cluster.snapshot.inspection import Inspection
-from console.cluster.snapshot.questions import AccessQuestion
+from console.cluster.snapshot.questions import AccessQuestion, Inspection
 from console.tui import last_state
 from console.watch.recording.codec import decode, decompress_stream, encode
 from console.watch.recording.database import Table
@@ -88,7 +87,7 @@ def test_the_end_of_a_password_that_was_taken_for_a_host_is_masked() -> None:
         paths=tuple(DatabasePath(address=address) for address in addresses),
         strings=tuple(ConnectionString(addresses=(address,)) for address in addresses),
     )
-    inspection = Inspection(request=AccessQuestion().request, database_access=(access,))
+    inspection = Inspection(request=AccessQuestion().request, answer=(access,))
     snapshot = decode(encode(replace(calm(), inspections=(inspection,))), Snapshot)
     assert SECRET not in repr(snapshot)
-    assert snapshot.inspections[0].database_access[0].strings[1] == access.strings[1]
+    assert snapshot.inspections[0].answer[0].strings[1] == access.strings[1]

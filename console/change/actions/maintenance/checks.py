@@ -4,8 +4,7 @@ from console.change.actions.members import configuration as members
 from console.change.values.plan import Check, PlanError
 from console.cluster.fault_tolerance.impact import Risk, RiskKind
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.snapshot.inspection import Inspection
-from console.cluster.snapshot.questions import MachineQuestion
+from console.cluster.snapshot.questions import Inspection, MachineQuestion, get_verification
 
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY)
 
@@ -44,7 +43,7 @@ def check_machine_is_proved(snapshot: Snapshot, member: Member) -> tuple[Check, 
     A running member proves its machine by its process.
     """
     inspection = snapshot.get_inspection(MachineQuestion(member.name))
-    result = inspection.verification
+    result = get_verification(inspection)
     is_doubtful = result is not None and (result.is_assumed or result.is_passed is None)
     if member.health is Health.UP or not (is_doubtful or inspection.has_failed):
         return ()

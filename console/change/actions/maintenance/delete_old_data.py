@@ -29,7 +29,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """Plan the deletion, which always needs a typed confirmation. Without old data, the plan has no step."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(DataQuestion(target))
-    data = inspection.data_directory
+    data = inspection.answer
     title = f"Delete the old data of {target}"
     access = checks.check_inspection_succeeded(inspection, data.directory.path if data else "")
     if data is None or data.old_data_state is OldDataState.NONE:

@@ -28,10 +28,10 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         raise PlanError(f"{expected}, got '{operation_id}'" if operation_id else expected, parameter="id")
     proof = OperationEnded(target, operation_id)
     inspection = snapshot.get_inspection(proof.question)
-    operation = inspection.operation
     title = f"End operation {operation_id} on {target}"
-    if inspection.problem:
+    if inspection.answer is None:
         return Plan(title=title, checks=(checks.check_inspection_succeeded(inspection, ""),))
+    operation = inspection.answer.operation
     if operation is None or operation.kill_refusal_reason:
         return Plan(title=title, checks=(_check_operation(operation),))
     step = Step(

@@ -22,7 +22,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     member = checks.find_data_member(snapshot, target)
     title = f"Release the backup lock of {target}"
     inspection = snapshot.get_inspection(BackupLockQuestion(target))
-    lock = inspection.backup_lock_id
+    lock = inspection.answer.id if inspection.answer else None
     check = checks.check_inspection_succeeded(inspection, "held" if lock else "none")
     check = replace(check, expected="can be released")
     if check.ok and member.backup_lock and not lock:

@@ -58,7 +58,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """Plan to store the retention, which a restart would forget, and then to change the running member."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(OplogQuestion(target))
-    oplog = inspection.oplog
+    oplog = inspection.answer
     title = f"Resize the oplog of {target}"
     current = format_oplog_limits(oplog.size_bytes, oplog.retention_hours) if oplog else ""
     basics = (
@@ -211,7 +211,7 @@ def _estimate_bytes_per_s(member: Member, oplog: OplogInfo) -> float | None:
 
 
 def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, ParameterValue]) -> CurrentParameterValues:
-    oplog = snapshot.get_inspection(OplogQuestion(target)).oplog
+    oplog = snapshot.get_inspection(OplogQuestion(target)).answer
     if oplog is None:
         return {p.name: CurrentParameterValue(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
     return {

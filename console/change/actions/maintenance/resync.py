@@ -67,7 +67,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     member = find_data_member(snapshot, target)
     node = find_node(snapshot, target)
     inspection = snapshot.get_inspection(DataQuestion(target))
-    data = inspection.data_directory
+    data = inspection.answer
     usage = f"in use by {target}" if member.health is Health.UP else "not in use"
     return Plan(
         title=f"Resync {target}",
@@ -209,7 +209,7 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """
     proof = next(step.proof for step in plan.steps if isinstance(step.proof, PreResyncDataInState))
     result = proof.evaluate(snapshot, inf)
-    data = snapshot.get_inspection(proof.question).data_directory
+    data = snapshot.get_inspection(proof.question).answer
     name = f"data directory of {plan.target}"
     directory = Check(
         name=name,

@@ -24,7 +24,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     """Check the file, because MongoDB also loads one that every client rejects; then send one command."""
     member = checks.find_data_member(snapshot, target)
     inspection = snapshot.get_inspection(CertificateQuestion(target))
-    facts = inspection.certificate
+    facts = inspection.answer
     state = check_member_state(member, checks.SERVING_STATES)
     fix = "no login is possible with an expired certificate: replace the file, and restart mongod on its host"
     plan = Plan(

@@ -19,7 +19,7 @@ from console.change.values.listing import format_sizes
 from console.change.values.plan import Check
 from console.cluster.replication.database_access import group_by_fault
 from console.cluster.snapshot import Health, Member, ReplicaSet, Snapshot, SpareMember
-from console.cluster.snapshot.questions import NewMemberQuestion
+from console.cluster.snapshot.questions import NewMemberQuestion, get_verification
 
 MAX_CLOCK_SKEW_S = 5.0
 MAX_MEMBERS = 50
@@ -84,7 +84,7 @@ def list_setup_checks(snapshot: Snapshot, spare: SpareMember) -> list[Check]:
 
 def check_kernel(snapshot: Snapshot, spare: SpareMember) -> Iterator[Check]:
     """Yield a failed check for a kernel that is known to fail; a warning if mongod answers, perhaps by a workaround."""
-    result = snapshot.get_inspection(NewMemberQuestion(spare.name)).verification
+    result = get_verification(snapshot.get_inspection(NewMemberQuestion(spare.name)))
     if result and result.is_passed is False:
         yield Check(
             name=f"kernel of {spare.name}",

@@ -66,7 +66,7 @@ def plan_copy(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
         raise PlanError.from_unknown_name("node", target, [node.name for node in snapshot.nodes])
     question = make_copy_question(target, parameters)
     inspection = snapshot.get_inspection(question)
-    found = inspection.file_comparison
+    found = inspection.answer
     place = f"{question.path} on {get_machine_name(snapshot.nodes, target)}"
     actual = describe_change(found) if found else inspection.problem
     fix = "" if found else "correct this on the host, or in the stage of the runbook"
@@ -113,7 +113,7 @@ def plan_restore(snapshot: Snapshot, target: str, parameters: Mapping[str, Param
     inspection = snapshot.get_inspection(question)
     file = NeededFile(path=question.path, backup_number=question.backup_number)
     place = f"{file.path} on {get_machine_name(snapshot.nodes, target)}"
-    found = inspection.verification
+    found = inspection.answer
     check = Check(
         name=f"former state of {place}",
         ok=found is not None and bool(found.is_passed or parameters["copied"] == "perhaps"),

@@ -52,13 +52,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     if question.node and not snapshot.find_node(target):
         raise PlanError.from_unknown_name("node", target, [node.name for node in snapshot.nodes])
     inspection = snapshot.get_inspection(question)
-    host = inspection.command_host or CommandHost()
+    host = inspection.answer or CommandHost()
     command = _make_command(question.node, parameters, host)
     is_reboot = parameters["kind"] == "reboot"
     place = get_machine_name(snapshot.nodes, describe_place(command))
     access = Check(
         name=f"commands on {place}",
-        ok=inspection.command_host is not None and not find_refusal(host, command.user),
+        ok=inspection.answer is not None and not find_refusal(host, command.user),
         actual=inspection.problem or find_refusal(host, command.user) or "allowed",
         expected="allowed",
         fix="run the command yourself, and skip this stage",

@@ -68,7 +68,8 @@ PARAMETERS = (
 
 
 def _get_ip_by_balancer(snapshot: Snapshot, name: str) -> dict[str, str]:
-    return dict(snapshot.get_inspection(NewServerQuestion(name)).ip_by_balancer)
+    facts = snapshot.get_inspection(NewServerQuestion(name)).answer
+    return dict(facts.ip_by_balancer) if facts else {}
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
@@ -217,11 +218,13 @@ def _resolve_address(snapshot: Snapshot, server: AppServer, balancer: str, backe
 
 def _check_name(snapshot: Snapshot, server: AppServer, entries: tuple[ServerSpec, ...]) -> Iterator[Check]:
     """A failed check if a load balancer has no address for the name. After a slow lookup, the plan waits."""
-    inspection = snapshot.get_inspection(NewServerQuestion(server.name))
+    facts = snapshot.get_inspection(NewServerQuestion(server.name)).answer
+    if facts is None:
+        return
     host = split(server.address)[0]
     balancers = {entry.location.balancer for entry in entries}
-    failing = [name for name, ip in inspection.ip_by_balancer if name in balancers and not ip]
-    unanswered = [name for name in inspection.balancers_without_answer if name in balancers]
+    failing = [name for name, ip in facts.ip_by_balancer if name in balancers and not ip]
+    unanswered = [name for name in facts.balancers_without_answer if name in balancers]
     fix = "add it to DNS or to /etc/hosts there, or give its IP address"
     actual = f"{join_names(failing)} cannot resolve {host}"
     check = Check(

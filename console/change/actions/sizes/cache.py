@@ -39,7 +39,7 @@ def needs_separate_cache_resize(snapshot: Snapshot, node: Node) -> bool:
 
 def find_cache_bytes(snapshot: Snapshot, name: str) -> int | None:
     """The cache of a running member."""
-    if facts := snapshot.get_inspection(CacheQuestion(name)).cache:
+    if facts := snapshot.get_inspection(CacheQuestion(name)).answer:
         return facts.size_bytes
     member = snapshot.find_member(name)
     return member.cache_bytes if member else None
@@ -52,7 +52,7 @@ def plan_cache_resize(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChan
     if member is None or not new_bytes:
         return CacheChange()
     inspection = snapshot.get_inspection(CacheQuestion(node.name))
-    facts = inspection.cache
+    facts = inspection.answer
     old_bytes = find_cache_bytes(snapshot, node.name)
     is_stored = (
         facts is None or facts.configured_bytes == new_bytes or not (facts.configured_bytes or wanted.memory_bytes)

@@ -54,7 +54,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
     if not node.has_disk_config:
         return DiskChange((_refuse_unconfigured_disk(snapshot, node),))
     inspection = snapshot.get_inspection(DiskQuestion(node.name))
-    if (facts := inspection.disk) is None:
+    if (facts := inspection.answer) is None:
         return DiskChange((check_inspection_succeeded(inspection, ""),))
     targets = _compute_targets(facts, size_bytes)
     growing = [(found, needed) for found, needed in targets if needed > found.size_bytes]
@@ -70,7 +70,7 @@ def plan_disk_resize(snapshot: Snapshot, node: Node, size_bytes: int) -> DiskCha
 
 def read_current_disk_size(snapshot: Snapshot, name: str) -> CurrentParameterValue:
     """Return the current size for a form. Its field starts empty, because even that size can enlarge a partition."""
-    facts = snapshot.get_inspection(DiskQuestion(name)).disk
+    facts = snapshot.get_inspection(DiskQuestion(name)).answer
     if facts is None:
         return CurrentParameterValue(value="", range_hint="can only grow", display_text="unknown")
     hint = f"{format_bytes(facts.used_bytes)} in use; can only grow"

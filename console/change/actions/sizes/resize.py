@@ -331,7 +331,7 @@ def _find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     node = before.find_node(plan.target)
     size = (node.size if node else None) or Size()
     previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
-    cache = before.get_inspection(CacheQuestion(plan.target)).cache
+    cache = before.get_inspection(CacheQuestion(plan.target)).answer
     if size.cache_bytes is None and cache and not cache.resize_problem:
         previous["cache"] = cache.size_bytes
     given = {name for name in previous if plan.parameters.get(name)}

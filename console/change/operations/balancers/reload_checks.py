@@ -36,7 +36,7 @@ def check_configuration(snapshot: Snapshot, name: str) -> Check:
         expected="can be loaded",
         fix=f"correct this on {name} first",
     )
-    if not problem and inspection.stop and (unchecked := inspection.stop.configuration):
+    if inspection.answer and (unchecked := inspection.answer.inconclusive_test):
         return replace(
             check, ok=False, actual=f"not checked: {unchecked.detail}", fix=unchecked.fix, is_warning_only=True
         )

@@ -64,10 +64,10 @@ class FileIsCopied(Immutable, Proof, tag="FileIsCopied"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.copy)
-        if inspection.file_comparison is None or is_outdated(inspection.age_s, since_s):
+        if inspection.answer is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
         place = f"{self.copy.path} on {self.copy.node}"
-        if inspection.file_comparison.is_unchanged:
+        if inspection.answer.is_unchanged:
             return ProofResult(True, f"{place} equals {self.copy.source}")
         return ProofResult(False, f"{place} differs from {self.copy.source}")
 
@@ -87,8 +87,8 @@ class FileIsRestored(Immutable, Proof, tag="FileIsRestored"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.backup)
-        if inspection.verification is None or is_outdated(inspection.age_s, since_s):
+        if inspection.answer is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
-        if inspection.verification.is_passed:
+        if inspection.answer.is_passed:
             return ProofResult(False, f"{self.backup.path} on {self.backup.node} is not restored", is_unchanged=True)
         return ProofResult(True, self.description)

@@ -44,7 +44,7 @@ def describe_place(command: Command) -> str:
 def read_state(snapshot: Snapshot, command: Command, since_s: float = inf) -> CommandState | None:
     """Return the state of the command; None unless its machine has answered within `since_s`."""
     inspection = snapshot.get_inspection(CommandStateQuestion(command.node, command.id))
-    return None if is_outdated(inspection.age_s, since_s) else inspection.command_state
+    return None if is_outdated(inspection.age_s, since_s) else inspection.answer
 
 
 class CommandStarted(Immutable, Proof, tag="CommandStarted"):

@@ -89,7 +89,7 @@ class PreResyncDataInState(Immutable, Proof, tag="HasOldData"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         inspection = snapshot.get_inspection(self.question)
-        if (data := inspection.data_directory) is None or is_outdated(inspection.age_s, since_s):
+        if (data := inspection.answer) is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
         if data.directory != self.directory:
             problem = f"{self.directory.path} of {self.member} is on another host or file system than in the plan"

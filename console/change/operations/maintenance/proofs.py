@@ -22,11 +22,13 @@ from console.change.values.plan import Check
 from console.change.values.proof import Proof, ProofResult, make_no_data_result
 from console.cluster.sizing import MIB
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Certificate, CertificateInfo, Inspection, OplogInfo
+from console.cluster.snapshot.inspection import Certificate, CertificateInfo, OplogInfo
 from console.cluster.snapshot.questions import (
+    BackupLock,
     BackupLockQuestion,
     CertificateQuestion,
     OperationQuestion,
+    OperationSearch,
     OplogQuestion,
     Question,
 )
@@ -70,8 +72,8 @@ class OperationEnded(Immutable, InspectionProofMixin, Proof, tag="OperationEnded
     def question(self) -> Question:
         return OperationQuestion(self.member, self.operation_id)
 
-    def compare(self, inspection: Inspection) -> ProofResult:
-        if inspection.operation:  # not `unchanged`: it may be marked, and end later
+    def compare(self, search: OperationSearch) -> ProofResult:
+        if search.operation:  # not `unchanged`: it may be marked, and end later
             return ProofResult(False, f"operation {self.operation_id} still runs on {self.member}")
         return ProofResult(True, self.description)
 
@@ -135,10 +137,10 @@ class BackupLockReleased(Immutable, InspectionProofMixin, Proof, tag="BackupLock
     def description(self) -> str:
         return f"the backup lock of {self.member} is released"
 
-    def compare(self, inspection: Inspection) -> ProofResult:
-        if inspection.backup_lock_id == self.lock_id:
+    def compare(self, lock: BackupLock) -> ProofResult:
+        if lock.id == self.lock_id:
             return ProofResult(False, f"{self.member} is still locked")
-        return ProofResult(True, self.description + ("; a newer lock stays" if inspection.backup_lock_id else ""))
+        return ProofResult(True, self.description + ("; a newer lock stays" if lock.id else ""))
 
 
 class AllMembersRunVersion(Immutable, Proof, tag="MembersRunSeries"):

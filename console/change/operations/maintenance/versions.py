@@ -72,7 +72,7 @@ def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
         fix = suggest_set_fix(snapshot.replica_set, otherwise="upgrade one series at a time")
         return Check(name=name, ok=False, actual=problem, expected="supported", fix=fix)
     inspection = snapshot.get_inspection(KernelsQuestion(version=version))
-    kernels = Verification(None, inspection.problem) if inspection.problem else inspection.verification
+    kernels = Verification(None, inspection.problem) if inspection.problem else inspection.answer
     if kernels and kernels.is_passed is False:
         return Check(name=name, ok=False, actual=kernels.detail, expected="supported", fix=kernels.fix)
     actual = f"from {join_names(member.version for member in list_configured_members(snapshot))}"

@@ -51,7 +51,7 @@ class NoLongReads(Immutable, Proof, tag="NoLongReads"):
             return make_no_data_result(f"on the reads of {self.member}")
         if inspection.problem:
             return ProofResult(False, f"cannot list the reads of {self.member}: {inspection.problem}")
-        if reads := inspection.member_clients and inspection.member_clients.long_reads:
+        if reads := inspection.answer and inspection.answer.long_reads:
             return ProofResult(False, f"{self.member} still has {list_reads(reads, with_times=False)}")
         return ProofResult(True, self.description)
 

@@ -105,7 +105,7 @@ class NoLongWrites(Immutable, Proof, tag="NoLongWrites"):
             return make_no_data_result(f"on the writes of {self.member}")
         if inspection.problem:
             return ProofResult(False, f"cannot read the writes of {self.member}: {inspection.problem}")
-        if writes := inspection.long_writes and inspection.long_writes.writes:
+        if writes := inspection.answer and inspection.answer.writes:
             return ProofResult(False, f"{self.member} still runs {_list_writes(writes, with_times=False)}")
         return ProofResult(True, self.description)
 
@@ -132,7 +132,7 @@ def describe_long_writes(snapshot: Snapshot, plan: Plan) -> Iterator[Check | str
     if step_down is None or primary is None:
         return
     inspection = snapshot.get_inspection(LongWritesQuestion(step_down.address))
-    writes = inspection.long_writes.writes if inspection.long_writes else ()
+    writes = inspection.answer.writes if inspection.answer else ()
     if inspection.has_failed:
         if waits_for_writes(plan):
             yield Check.from_failed_read(f"long writes on {primary.name}", inspection.problem)

@@ -10,16 +10,17 @@ from console.change.operations.nodes.node_state import is_down
 from console.change.operations.nodes.shared_service import check_shared_services
 from console.change.values.plan import Check, Step, merge_checks
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.inspection import Inspection, StopFacts, Verification
+from console.cluster.snapshot.inspection import StopFacts, Verification
 from console.cluster.snapshot.questions import (
     AccessQuestion,
     BalancerMachineQuestion,
-    LongWritesQuestion,
+    HostTestResults,
+    Inspection,
     MachineQuestion,
-    MemberClientsQuestion,
     Question,
     StartQuestion,
     StopQuestion,
+    get_verification,
 )
 
 HOST_FIX = "correct this on its host first"
@@ -36,23 +37,21 @@ def check_hosts(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
 
 
 def check_inspections(snapshot: Snapshot, questions: Iterable[Question], steps: Sequence[Step]) -> list[Check]:
-    """The results of these tests on the hosts, one for each subject."""
+    """The results of the tests of a stop, a start or a machine among these questions, one for each subject."""
     checks: list[Check] = []
     for question in questions:
-        if isinstance(question, AccessQuestion | LongWritesQuestion | MemberClientsQuestion):
-            continue  # their results depend on the steps
-        inspection = snapshot.get_inspection(question)
-        result = _get_test_result(inspection)
+        facts: StopFacts | HostTestResults | None = None
         if isinstance(question, StopQuestion):
+            inspection = snapshot.get_inspection(question)
+            facts = inspection.answer
             stays_stopped = all(step.op.started_service != question.node for step in steps)
             ends_loop = stays_stopped and _keeps_exiting(snapshot, question.node)
             checks += _check_stop_facts(inspection, ends_loop=ends_loop)
-        elif result and isinstance(question, StartQuestion):
-            checks.append(_check_configuration(question.node, result))
-        elif result:
-            checks.append(_check_verification(f"machine of {question.node}", result, "its own"))
-        if inspection.site_certificate:
-            checks.append(_check_site_certificate(snapshot, question.node, inspection.site_certificate, steps))
+        elif isinstance(question, StartQuestion | MachineQuestion):
+            facts = snapshot.get_inspection(question).answer
+            checks += _check_host_test(snapshot, question)
+        if facts and facts.site_certificate:
+            checks.append(_check_site_certificate(snapshot, question.node, facts.site_certificate, steps))
     return merge_checks((), checks)
 
 
@@ -71,14 +70,19 @@ def _check_site_certificate(snapshot: Snapshot, name: str, result: Verification,
     return check if is_reloaded or is_loaded or check.ok else replace(check, is_warning_only=True)
 
 
-def _get_test_result(inspection: Inspection) -> Verification | None:
-    """Return the result of a test on a host, "not checked" if its read has failed, or None.
+def _check_host_test(snapshot: Snapshot, question: StartQuestion | MachineQuestion) -> Iterator[Check]:
+    """Yield the result of a test on a host, which is "not checked" if its read has failed.
 
     Before the first read it is unknown whether there is anything to test; screens and runs wait for that read.
     """
-    if not inspection.has_failed:
-        return inspection.verification
-    return Verification(None, inspection.problem)
+    inspection = snapshot.get_inspection(question)
+    result = Verification(None, inspection.problem) if inspection.has_failed else get_verification(inspection)
+    if result is None:
+        return
+    if isinstance(question, StartQuestion):
+        yield _check_configuration(question.node, result)
+    else:
+        yield _check_verification(f"machine of {question.node}", result, "its own")
 
 
 def _keeps_exiting(snapshot: Snapshot, name: str) -> bool:
@@ -87,14 +91,14 @@ def _keeps_exiting(snapshot: Snapshot, name: str) -> bool:
     return bool(node and (node.is_in_restart_loop or (node.automatic_restart and is_down(snapshot, name))))
 
 
-def _check_stop_facts(inspection: Inspection, *, ends_loop: bool) -> Iterator[Check]:
+def _check_stop_facts(inspection: Inspection[StopFacts], *, ends_loop: bool) -> Iterator[Check]:
     """Check the process, the application and the configuration of a service that is to stop.
 
     A service that already fails at each start loses nothing by a stop, so its configuration is only a warning.
     """
     name = inspection.request.member
     unread = Verification(None, inspection.problem)
-    facts = inspection.stop or StopFacts(process=unread, configuration=unread)
+    facts = inspection.answer or StopFacts(process=unread, configuration=unread)
     yield _check_verification(f"process of {name}", facts.process, "run by its service")
     if facts.application:
         yield _check_verification(f"application of {name}", facts.application, "in `service`")
@@ -105,7 +109,7 @@ def _check_stop_facts(inspection: Inspection, *, ends_loop: bool) -> Iterator[Ch
 
 def check_sized_application(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Check that the limits of a server go to its application, and not to the web server in front of that."""
-    facts = snapshot.get_inspection(StopQuestion(name)).stop
+    facts = snapshot.get_inspection(StopQuestion(name)).answer
     if facts and facts.sized_application:
         yield _check_verification(f"limits of the application of {name}", facts.sized_application, "in `size`")
 

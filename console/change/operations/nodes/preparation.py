@@ -20,7 +20,7 @@ from console.change.values.proof import Proof, ProofResult, is_outdated, make_no
 from console.cluster.removed_nodes import is_in_use
 from console.cluster.snapshot import AppServer, ServiceState, Snapshot, SpareMember
 from console.cluster.snapshot.preparation import NeededFile
-from console.cluster.snapshot.questions import NewMemberQuestion, NewServerQuestion, Question
+from console.cluster.snapshot.questions import Inspection, NewHostFacts, NewMemberQuestion, NewServerQuestion, Question
 from console.ports.host_preparation import EnablesAtBoot
 from console.ports.protocols import Refused, Verb
 from console.watch.instances.plugin_instances import PluginInstances
@@ -154,8 +154,8 @@ class NeededFileMixin:
         return make_join_question(self.node, self.role)
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        inspection = snapshot.get_inspection(self.question)
-        found = inspection.preparation
+        inspection = get_join_inspection(snapshot, self.node, self.role)
+        found = inspection.answer.preparation if inspection.answer else None
         if found is None or is_outdated(inspection.age_s, since_s):
             return make_failed_inspection_result(inspection)
         if found.corrections is None:
@@ -242,8 +242,14 @@ class NewNodeAnswers(Immutable, Proof, tag="NewNodeAnswers"):
         return evaluate_health(self.node, part, since_s, self.description)
 
 
-def make_join_question(node: str, role: str) -> Question:
+def make_join_question(node: str, role: str) -> NewServerQuestion | NewMemberQuestion:
     return NewServerQuestion(node) if role == "app" else NewMemberQuestion(node)
+
+
+def get_join_inspection(snapshot: Snapshot, node: str, role: str) -> Inspection[NewHostFacts]:
+    """Return what the host of a new server or member lacks."""
+    question: Question = make_join_question(node, role)
+    return snapshot.get_inspection(question)
 
 
 def is_unused(snapshot: Snapshot, name: str) -> bool:

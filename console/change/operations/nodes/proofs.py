@@ -55,7 +55,7 @@ class HasServiceState(Immutable, Proof, tag="ServiceIs"):
             return ProofResult(True, message)
         if any(is_outdated(role.age_s, since_s) for role in roles):
             return make_no_data_result(f"from {self.node}")
-        facts = snapshot.get_inspection(StopQuestion(self.node)).stop
+        facts = snapshot.get_inspection(StopQuestion(self.node)).answer
         if node.roles == ("app",) and facts and facts.process.is_port_elsewhere:
             return ProofResult(True, f"{message}; its health check is answered by another program, which keeps running")
         return ProofResult(False, f"{message}, but {self.node} still answers: check `service` in its [[nodes]] table")

@@ -43,7 +43,7 @@ def warn_of_dependent_clients(draft: Draft) -> Iterator[Remark]:
         inspection = snapshot.get_inspection(question)
         if member is None or inspection.is_pending:
             continue
-        found = inspection.member_clients or MemberClients()
+        found = inspection.answer or MemberClients()
         if found.long_reads:
             yield from _warn_of_long_reads(plan, member.name, found.long_reads)
         if found.forgotten_cursors and list_leaving_nodes(plan.steps):

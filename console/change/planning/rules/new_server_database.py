@@ -31,7 +31,7 @@ def check_database_of_new_server(draft: Draft) -> Iterator[Remark]:
     snapshot = draft.snapshot
     name = draft.plan.target
     question = make_new_server_question(draft.plan)
-    answers = snapshot.get_inspection(question).database_access if question else ()
+    answers = (question and snapshot.get_inspection(question).answer) or ()
     own = next((access for access in answers if access.server == name), None)
     if own is None:
         return

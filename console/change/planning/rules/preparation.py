@@ -13,7 +13,11 @@ from console.change.actions.nodes.installation_checks import check_items
 from console.change.actions.nodes.instructions import complete_instructions, describe_boot_fix
 from console.change.actions.preparation import find_obstacle, may_prepare
 from console.change.operations.members.spare_version import check_version
-from console.change.operations.nodes.preparation import enables_start_at_boot, make_join_question, restarts_new_node
+from console.change.operations.nodes.preparation import (
+    enables_start_at_boot,
+    get_join_inspection,
+    restarts_new_node,
+)
 from console.change.planning.draft import Draft, Lead, Remark, Replacement
 from console.change.planning.rules.start_at_boot import check_start_at_boot
 from console.change.values.plan import Check
@@ -21,7 +25,7 @@ from console.cluster.installations import list_differences, list_servers_reporti
 from console.cluster.snapshot import Health, Node, Snapshot, SpareMember
 from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation
-from console.cluster.snapshot.questions import MachineQuestion
+from console.cluster.snapshot.questions import MachineQuestion, get_verification
 
 PEERS_BY_ROLE = {"member": "members", "app": "servers"}
 
@@ -37,16 +41,17 @@ def check_preparation(draft: Draft) -> Iterator[Remark]:
     if not role:
         return
     node = snapshot.find_node(plan.target)
-    machine = snapshot.get_inspection(MachineQuestion(plan.target)).verification
+    machine = get_verification(snapshot.get_inspection(MachineQuestion(plan.target)))
     if node is None or (machine and machine.is_passed is False):  # the facts would be those of another host
         return
-    inspection = snapshot.get_inspection(make_join_question(node.name, role))
+    inspection = get_join_inspection(snapshot, node.name, role)
+    preparation = inspection.answer.preparation if inspection.answer else None
     if role == "member":
-        found, explained = _compare_member(snapshot, node, inspection.preparation)
+        found, explained = _compare_member(snapshot, node, preparation)
     else:
-        found, explained = _compare_server(snapshot, node, inspection.preparation)
-    if role == "member" and inspection.preparation:
-        yield from _describe_deviations(node, inspection.preparation, is_corrected=restarts_new_node(plan.steps))
+        found, explained = _compare_server(snapshot, node, preparation)
+    if role == "member" and preparation:
+        yield from _describe_deviations(node, preparation, is_corrected=restarts_new_node(plan.steps))
     if restarts_new_node(plan.steps):
         yield from _describe_corrections(node, found)
         found = Preparation()

@@ -99,7 +99,7 @@ async def test_the_start_of_the_web_server_is_not_taken_for_that_of_the_applicat
     question = ApplicationStartQuestion("app1")
     async with open_site(tmp_path, "nginx.service", path=path) as session:
         await session.poller.inspect(question)
-        start = session.snapshot.get_inspection(question).application_start
+        start = session.snapshot.get_inspection(question).answer
     assert (start.name, start.doubt) == expected
 
 

@@ -8,8 +8,8 @@ from msgspec.structs import replace
 from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation, Run
 from console.cluster.snapshot import ServiceState
-from console.cluster.snapshot.inspection import Inspection, OldDataState, Verification
-from console.cluster.snapshot.questions import MachineQuestion
+from console.cluster.snapshot.inspection import OldDataState, Verification
+from console.cluster.snapshot.questions import HostTestResults, Inspection, MachineQuestion
 from console.session import Session
 from tests.change.action_cases import start_confirmed
 from tests.change.actions.maintenance.planning import make_plan, read_refusals
@@ -103,7 +103,7 @@ async def test_no_resync_is_named_or_accepted_unless_the_others_have_the_data(tm
 
 @pytest.mark.parametrize("result", [Verification(True, "behind NAT", is_assumed=True), Verification(None, "no answer")])
 async def test_the_machine_of_a_stopped_member_must_be_proved(tmp_path: Path, result: Verification) -> None:
-    machine = Inspection(request=MachineQuestion("db3").request, verification=result, age_s=0)
+    machine = Inspection(request=MachineQuestion("db3").request, answer=HostTestResults(verification=result), age_s=0)
     async with memory_session(tmp_path) as (session, world):
         crash(world, "db3")
         snapshot = await session.refresh_for_plan("resync", "db3")

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from console.change.planning.host_checks import list_questions, make_new_server_question
 from console.change.planning.rules.new_server_database import check_database_of_new_server
 from console.cluster.snapshot.database_access import ConnectionString, DatabaseAccess, DatabasePath
-from console.cluster.snapshot.inspection import Inspection
+from console.cluster.snapshot.questions import Inspection
 from tests.change.planning.limits import make_plan
 from tests.change.planning.rules.drafts import apply_rule
 from tests.cluster.pictures import calm, with_spare_server
@@ -42,7 +42,7 @@ def test_the_string_of_a_new_server_must_lead_to_the_set(own: list[str], peer: l
     assert question is not None
     assert question in list_questions(plan)
     answers = (make_access("app4", *own), make_access("app1", *peer))
-    inspection = Inspection(request=question.request, database_access=answers, age_s=1.0)
+    inspection = Inspection(request=question.request, answer=answers, age_s=1.0)
     checks = apply_rule(check_database_of_new_server, replace(SITE, inspections=(inspection,)), plan).checks
     assert [check.result for check in checks] == results
     assert all(check.is_harm for check in checks if check.result == "warning")

@@ -17,9 +17,14 @@ from console.change.review.shown_plan import PLAN_EXPIRY_S, ShownPlan
 from console.change.values.plan import Plan
 from console.cluster.prediction import simulate_member_added
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.preparation import FileCopy, Instruction, Preparation
-from console.cluster.snapshot.questions import NewMemberQuestion, NewServerQuestion
+from console.cluster.snapshot.questions import (
+    Inspection,
+    NewMemberFacts,
+    NewMemberQuestion,
+    NewServerFacts,
+    NewServerQuestion,
+)
 from console.presentation.preparation import format_lines_to_copy, list_instructions
 from console.presentation.short_plan import present_short_plan
 from console.session import Session
@@ -45,7 +50,9 @@ async def session(tmp_path: Path) -> AsyncIterator[Session]:
 
 
 def observe(session: Session, found: Preparation | None, problem: str = "", **spare: object) -> Snapshot:
-    inspection = Inspection(request=NewMemberQuestion("db4").request, preparation=found, problem=problem)
+    inspection = Inspection(
+        request=NewMemberQuestion("db4").request, answer=NewMemberFacts(preparation=found), problem=problem
+    )
     spares = tuple(replace(each, **spare) for each in session.snapshot.spare_members)
     return replace(session.snapshot, inspections=(inspection,), spare_members=spares)
 
@@ -128,7 +135,7 @@ async def test_a_new_member_keeps_the_number_of_votes_odd(session: Session) -> N
 async def test_each_load_balancer_gets_the_address_that_it_resolves(session: Session) -> None:
     snapshot = await session.refresh_for_plan("add-server", "app4")
     ips = (("lb1", "10.7.7.7"), ("lb2", ""))
-    inspection = Inspection(request=NewServerQuestion("app4").request, ip_by_balancer=ips)
+    inspection = Inspection(request=NewServerQuestion("app4").request, answer=NewServerFacts(ip_by_balancer=ips))
     made = make_plan(session.plugins, replace(snapshot, inspections=(inspection,)), "add-server", "app4", {})
     assert {spec.location.balancer for spec in made.steps[0].op.server_specs if "10.7.7.7" in spec.address} == {"lb1"}
     assert "lb2 cannot resolve" in made.blocking_checks[0].actual

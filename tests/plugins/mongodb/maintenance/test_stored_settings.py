@@ -39,14 +39,14 @@ def make_port(host: MemberHost, config: Path, *arguments: str, **engine: Any) ->
 async def test_a_saved_cache_size_is_read_back(host: MemberHost, config: Path) -> None:
     port = make_port(host, config)
     await port.save_cache_size("db1", 2**29)
-    cache = (await port.inspect(INSPECT_CACHE)).cache
+    cache = (await port.inspect(INSPECT_CACHE)).answer
     assert (cache.configured_bytes, cache.config_path, cache.resize_problem) == (2**29, str(config), "")
 
 
 async def test_a_file_of_another_tool_is_not_edited(host: MemberHost, config: Path) -> None:
     config.write_text(text := "# Ansible managed\nstorage:\n  dbPath: /data\n")  # noqa: ASYNC240
     port = make_port(host, config)
-    assert "Ansible manages" in (await port.inspect(INSPECT_CACHE)).cache.resize_problem
+    assert "Ansible manages" in (await port.inspect(INSPECT_CACHE)).answer.resize_problem
     with pytest.raises(api.Refused, match="in its template"):
         await port.save_cache_size("db1", 2**29)
     assert config.read_text() == text  # noqa: ASYNC240
@@ -57,7 +57,7 @@ async def test_a_flag_or_another_setting_blocks_only_its_own_value(host: MemberH
         (make_port(host, config, "--wiredTigerCacheSizeGB=1"), "overrides the file"),
         (make_port(host, config, cacheSizePct=50), "use cacheSizeGB"),
     ):
-        assert reason in (await port.inspect(INSPECT_CACHE)).cache.resize_problem
+        assert reason in (await port.inspect(INSPECT_CACHE)).answer.resize_problem
         await port.save_oplog_retention("db1", str(config), 48)
     assert config.read_text() == "storage:\n  dbPath: /data\n  oplogMinRetentionHours: 48\n"  # noqa: ASYNC240
     with pytest.raises(api.Refused, match="overrides the file"):
