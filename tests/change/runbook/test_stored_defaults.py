@@ -71,7 +71,9 @@ def test_a_run_of_0_8_0_has_no_stored_defaults_and_is_read_as_it_was_written() -
 
 
 def test_a_drill_keeps_its_own_default() -> None:
-    text = 'title = "Drill"\npurpose = "A drill."\n[[stages]]\nname = "Step down"\naction = "step-down"\non = "db1"\nmeasure = true\n'
+    text = (
+        TEXT.partition("[[")[0] + '[[stages]]\nname = "Step down"\naction = "step-down"\non = "db1"\nmeasure = true\n'
+    )
     defaults = {"step-down": {"keep-away": "no"}}
     [stage] = decode_runbook(events.RunbookBegan(text=text, defaults_version=2, defaults=defaults)).table.stages
     assert stage.parameters == {}
