@@ -46,7 +46,8 @@ from console.watch.inspection.logs import LogTail
 from console.watch.inspection.raw import RawOutput
 from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.polling.accepted_faults import AcceptedFaults
-from console.watch.polling.polling import Poller, is_different
+from console.watch.polling.polling import Poller
+from console.watch.polling.publisher import is_different
 from console.watch.polling.readiness import ReadinessTester
 from console.watch.polling.trusted_probes import TrustedProbes
 from console.watch.recording import load_recorder, read_last_snapshot

@@ -10,7 +10,7 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.presentation.status_json import availability_to_json, finding_to_json
 from console.session import Session
-from console.watch.polling.polling import IDLE_METRICS_INTERVAL_S
+from console.watch.polling.publisher import IDLE_METRICS_INTERVAL_S
 from tests.recorded_faults.recorder import record_console
 
 

@@ -10,7 +10,7 @@ from console.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from console.watch.head_start import take_head_start
-from console.watch.polling.polling import RATE_SAMPLE_INTERVAL_S
+from console.watch.polling.first_rates import RATE_SAMPLE_INTERVAL_S
 from tests.memory import cluster_file, world
 from tests.memory.balancer import MemoryBalancer
 

@@ -8,7 +8,7 @@ import pytest
 from console.cluster.snapshot import Snapshot
 from console.watch.monitor import Events, Monitor
 from console.watch.polling.attention import IDLE_AFTER_S
-from console.watch.polling.polling import IDLE_METRICS_INTERVAL_S
+from console.watch.polling.publisher import IDLE_METRICS_INTERVAL_S
 from tests.memory import world
 from tests.watch.recording.consoles import make_file
 

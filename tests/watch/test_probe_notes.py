@@ -12,7 +12,7 @@ from console.cluster.layout import Layout
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health
 from console.cluster.views import BalancerView
-from console.watch.polling.polling import IDLE_METRICS_INTERVAL_S
+from console.watch.polling.publisher import IDLE_METRICS_INTERVAL_S
 from console.watch.team.probe_notes import IDLE_INTERVAL_S, ProbeNotes, encode_note
 
 pytestmark = pytest.mark.virtual_time

@@ -13,7 +13,7 @@ from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, PlanError
 from console.cluster.fault_tolerance.impact import SafetyGrade
 from console.cluster.snapshot import AppServer, Snapshot
-from console.watch.polling.polling import is_different
+from console.watch.polling.publisher import is_different
 
 PLAN_EXPIRY_S = 120.0
 """A plan older than this must be read again before it can be confirmed."""

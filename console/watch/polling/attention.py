@@ -26,6 +26,7 @@ class ActivityTracker:
         self._new_plan_s = float("-inf")
         self._last_activity_s = time.monotonic()
         """When the cluster last changed or had a critical finding, or an operator last used the console."""
+        self.are_requests_failing = False
 
     @property
     def is_change_running(self) -> bool:

@@ -118,6 +118,10 @@ class PolledSource:
         return get_source_key(self._unknown)[1] or "the replica set"
 
     @property
+    def has_been_read(self) -> bool:
+        return self.last_read_s >= 0
+
+    @property
     def provides_balancer_counters(self) -> bool:
         return isinstance(self._unknown, BalancerView) and not self.background
 

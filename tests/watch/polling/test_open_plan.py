@@ -14,8 +14,9 @@ from console.cluster.snapshot.questions import ExtraReads
 from console.cluster.views import MemberView, SpareView
 from console.config.clusterfile import WatchTable
 from console.watch.instances.plugin_instances import PluginInstances
+from console.watch.polling.members import MEMBER_POLL_INTERVAL_S
 from console.watch.polling.pace import RECENT_CHANGE_WINDOW_S
-from console.watch.polling.polling import MEMBER_POLL_INTERVAL_S, Poller
+from console.watch.polling.polling import Poller
 from console.watch.polling.source import MIN_SPARE_POLL_INTERVAL_S
 from tests.watch.polling.test_polling import LAYOUT, ReplicaSet
 

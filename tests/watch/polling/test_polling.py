@@ -19,6 +19,7 @@ from console.cluster.views import BalancerView, HealthView, MemberView, View
 from console.config.clusterfile import WatchTable
 from console.watch.instances.plugin_instances import PluginInstances
 from console.watch.polling import polling as watching
+from console.watch.polling import publisher, schedule
 from console.watch.polling.attention import IDLE_AFTER_S, BalancerCheckTracker
 from console.watch.polling.pace import AdaptiveInterval, strip_measurements
 from console.watch.polling.polling import Poller
@@ -94,20 +95,20 @@ async def test_a_state_is_published_at_once_and_numbers_later() -> None:
         assert (await watch.refresh()).app_servers[0].sessions == 7
         balancer.entry = entry(Health.DOWN, sessions=8)
         await watch.refresh()
-        snapshot = await asyncio.wait_for(following, watching.METRICS_INTERVAL_S / 2)
+        snapshot = await asyncio.wait_for(following, publisher.METRICS_INTERVAL_S / 2)
         assert snapshot.app_servers[0].entries[0].sessions == 8
         await snapshots.aclose()
 
 
 async def test_a_change_does_not_wait_for_the_pause_after_a_single_earlier_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watching, "PUBLISH_PAUSE_S_PER_CPU_S", 10**9)
-    monkeypatch.setattr(watching, "METRICS_INTERVAL_S", 10**9)
+    monkeypatch.setattr(publisher, "PUBLISH_PAUSE_S_PER_CPU_S", 10**9)
+    monkeypatch.setattr(publisher, "METRICS_INTERVAL_S", 10**9)
     watch = Poller(PluginInstances(balancers={}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY)
     async with aclosing(watch.follow()) as snapshots:
         await anext(snapshots)
         for health in (Health.UP, Health.DOWN):
-            await watch._put(HealthView(server="app1", health=health), asyncio.get_running_loop().time())
-            snapshot = await asyncio.wait_for(anext(snapshots), watching.MAX_PUBLISH_PAUSE_S / 2)
+            await watch._intake.put(HealthView(server="app1", health=health), asyncio.get_running_loop().time())
+            snapshot = await asyncio.wait_for(anext(snapshots), publisher.MAX_PUBLISH_PAUSE_S / 2)
             assert snapshot.app_servers[0].health is health
 
 
@@ -263,7 +264,7 @@ async def test_the_service_of_a_member_that_fails_is_read_at_once(
     snapshots = [failed] if down_at_the_start else [unread, calm(), failed]
     watch = Poller(PluginInstances(balancers={}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY)
     reads: list[str] = []
-    watch._sources = [  # services of two nodes
+    watch._sources.all = [  # services of two nodes
         cast("PolledSource", SimpleNamespace(node=name, server="", request_read=partial(reads.append, name)))
         for name in ("db1", "db2")
     ]
@@ -284,17 +285,17 @@ def test_less_is_read_while_nothing_needs_attention(monkeypatch: pytest.MonkeyPa
         "PolledSource", SimpleNamespace(node="", server="", background=False, pace=AdaptiveInterval(2.0, 2.0))
     )
     now_s[0] += IDLE_AFTER_S - 1
-    assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
+    assert (watch.metrics_interval_s, watch._schedule.get_interval_s(source)) == (1.0, 2.0)
     now_s[0] += 1
-    assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (5.0, 3.0)
+    assert (watch.metrics_interval_s, watch._schedule.get_interval_s(source)) == (5.0, 3.0)
     watch.record_user_activity()
-    assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
+    assert (watch.metrics_interval_s, watch._schedule.get_interval_s(source)) == (1.0, 2.0)
 
 
 def test_a_late_answer_is_not_too_old_while_nothing_needs_attention() -> None:
     paces, jitter, deadline_s = WatchTable(), 1.1, 2.0
     calm_s = paces.health_s * HEALTH_BACKOFF_FACTOR
-    oldest_s = calm_s * watching.IDLE_INTERVAL_FACTOR * jitter + deadline_s
+    oldest_s = calm_s * schedule.IDLE_INTERVAL_FACTOR * jitter + deadline_s
     assert oldest_s < max(paces.stale_after_s, STALE_AFTER_INTERVALS * calm_s)
 
 
@@ -302,11 +303,11 @@ async def test_a_change_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None
     now_s = [1000.0]
     monkeypatch.setattr("console.watch.polling.attention.time.monotonic", lambda: now_s[0])
     watch = Poller(PluginInstances(balancers={}, shell_name_by_node={}), ObservationStore(LAYOUT), RARELY)
-    await watch._put(HealthView(server="app1", health=Health.UP), 1.0)
+    await watch._intake.put(HealthView(server="app1", health=Health.UP), 1.0)
     now_s[0] += IDLE_AFTER_S
-    await watch._put(HealthView(server="app1", health=Health.UP), 2.0)
+    await watch._intake.put(HealthView(server="app1", health=Health.UP), 2.0)
     assert watch.metrics_interval_s == 5.0
-    await watch._put(HealthView(server="app1", health=Health.DOWN, reason="refused"), 3.0)
+    await watch._intake.put(HealthView(server="app1", health=Health.DOWN, reason="refused"), 3.0)
     assert watch.metrics_interval_s == 1.0
 
 
