@@ -187,7 +187,7 @@ class Session(Monitor):
     @property
     def shell_refusal(self) -> str:
         """Why no shell can be opened on a node; empty if one can."""
-        return find_shell_refusal(self.file, self.journal_problem)
+        return find_shell_refusal(self.file, self.journal_problem) or ""
 
     async def open_shell(self, node: str, run: ProgramRunner) -> str:
         """Let the operator work on a node, and return how the shell has ended. Raises OperatorError."""

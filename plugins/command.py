@@ -65,7 +65,7 @@ class CommandService:
             return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
         state = SERVICE_STATES.get(status, api.ServiceState.UNKNOWN)
         reason = "" if state is api.ServiceState.RUNNING else api.clean(status, MAX_EXCERPT_LENGTH)
-        return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
+        return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden or "")
 
     async def turn(self, verb: api.Verb) -> None:
         await self._commands.change(self._get_argv(verb))
@@ -153,7 +153,7 @@ class CommandResizer:
             most=_make_size(values, "most_", "max_"),
             in_use_bytes=_to_int(values.get("in_use_bytes")),
             live=self._settings.live,
-            forbidden=forbidden,
+            forbidden=forbidden or "",
         )
 
     async def resize(self, size: api.Size) -> None:

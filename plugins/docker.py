@@ -30,7 +30,7 @@ class DockerResizer(ContainerResizer):
     engine_command = "docker"
     _can_remove_limits = True
 
-    async def _check_sudo(self, size: Size) -> str:
+    async def _check_sudo(self, size: Size) -> str | None:
         """Return the missing sudo rule, if any, and note whether sudo lets a limit be removed.
 
         An installed rule may allow only `--cpus`, whose limit cannot be removed.

@@ -88,7 +88,7 @@ class LibvirtService:
         status = re.sub(r" \(.*\)$", "", output)
         state = SERVICE_STATES.get(status, api.ServiceState.UNKNOWN)
         reason = "" if status == "running" else output
-        return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
+        return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden or "")
 
     async def turn(self, verb: api.Verb) -> None:
         read_state = partial(self._virsh.read, "domstate")
@@ -170,7 +170,7 @@ class LibvirtResizer:
             if self._live
             else api.Size(**{name: getattr(max_size, name) for name in self._fixed_maximums}),
             live=self._live,
-            forbidden=forbidden,
+            forbidden=forbidden or "",
             notes=notes,
         )
 

@@ -60,10 +60,10 @@ class Webhook:
                 self._rejections[record.id] = f"{self._host} rejected record {record.seq} with HTTP {status}: {fix}"
                 raise NotKept(self._rejections[record.id])
 
-    async def send_event(self, body: bytes, content_type: str) -> str:
+    async def send_event(self, body: bytes, content_type: str) -> str | None:
         """Deliver the event of an incident; returns the answer if it is rejected as malformed. Raises NotKept."""
         status = await self._post(body, content_type)
-        return f"{self._host} returned HTTP {status}" if status in MALFORMED_REQUEST_STATUSES else ""
+        return f"{self._host} returned HTTP {status}" if status in MALFORMED_REQUEST_STATUSES else None
 
     async def _post(self, body: bytes, content_type: str) -> int:
         """Send one event, and return the HTTP status if another attempt would get the same. Otherwise raise NotKept."""

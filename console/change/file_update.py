@@ -189,8 +189,8 @@ def _has_joined(snapshot: Snapshot, name: str) -> bool:
     return bool(snapshot.find_app_server(name) or snapshot.find_balancer(name) or (member and member.configured))
 
 
-def _find_reason_to_keep_unreplaced(snapshot: Snapshot, node: Node) -> str:
-    """Return why a node without a successor must stay in the cluster file; empty if it may leave.
+def _find_reason_to_keep_unreplaced(snapshot: Snapshot, node: Node) -> str | None:
+    """Return why a node without a successor must stay in the cluster file; None if it may leave.
 
     Nobody has moved the clients of such a load balancer, so it must be known to have none.
     """
@@ -199,10 +199,10 @@ def _find_reason_to_keep_unreplaced(snapshot: Snapshot, node: Node) -> str:
     balancer = snapshot.find_balancer(node.name)
     if balancer and has_clients(snapshot, balancer) is not False:
         return describe_possible_clients(snapshot, node.name)
-    return ""
+    return None
 
 
-def _find_obstacle_to_removal(snapshot: Snapshot, node: Node) -> str:
+def _find_obstacle_to_removal(snapshot: Snapshot, node: Node) -> str | None:
     if has_unfinished_run(snapshot, node.name):
         return f"a run is unfinished; {RECOVERY_ADVICE}"
     return find_reason_to_keep(snapshot, node)

@@ -20,15 +20,15 @@ ProgramRunner = Callable[[Sequence[str]], Awaitable[int]]
 """Gives the terminal to a program, and returns its exit status. Raises OSError."""
 
 
-def find_shell_refusal(file: ClusterFile, journal_problem: str) -> str:
-    """Why no shell can be opened, on any node; empty if one can."""
+def find_shell_refusal(file: ClusterFile, journal_problem: str) -> str | None:
+    """Why no shell can be opened, on any node; None if one can."""
     if get_browser_login():
         return "A shell is not available in a browser. Use the console in a terminal"
     if journal_problem:
         return f"A shell is not available: {journal_problem}. Log in with ssh from another terminal"
     if (file.table.shell or {}).get("interactive") is not True:
         return f"The shell is switched off. To switch it on, set `interactive = true` in [shell] of {file.path}"
-    return ""
+    return None
 
 
 async def open_shell(node: str, plugins: PluginInstances, journal: Journal, run: ProgramRunner) -> str:

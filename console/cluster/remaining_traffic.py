@@ -83,8 +83,8 @@ def would_maint_move_clients(server: AppServer) -> bool:
     return False
 
 
-def describe_remaining_requests(server: AppServer) -> str:
-    """Sentences on the requests that still reach it or can, and on what stops them; empty if there are none."""
+def describe_remaining_requests(server: AppServer) -> str | None:
+    """Sentences on the requests that still reach it or can, and on what stops them; None if there are none."""
     name = server.name
     entries = _list_closed_entries(server)
     seen = [entry for entry in entries if entry.gets_late_requests or _is_bypass_used(entry)]
@@ -106,7 +106,7 @@ def describe_remaining_requests(server: AppServer) -> str:
         counted = f", and did so in the last {RECENT_REQUEST_S:g} s" if seen else ""
         return f"Sticky clients can still reach {name}{counted}. To move them, run `maint {name}`."
     if not seen:
-        return ""
+        return None
     backends = join_names(f"{entry.backend} on {entry.balancer}" for entry in seen)
     is_in_maint = any(entry.admin is Admin.MAINT for entry in seen)
     way_on = "Look for a rule there that ignores the state" if is_in_maint else f"Try `maint {name}`"

@@ -13,8 +13,8 @@ from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.snapshot import Health, Node, Snapshot
 
 
-def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str:
-    """Return why the cluster file still needs this node, and what to do; empty if it is not needed."""
+def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str | None:
+    """Return why the cluster file still needs this node, and what to do; None if it is not needed."""
     if node.identity_problem:
         return node.identity_problem
     if not node.roles:
@@ -29,7 +29,7 @@ def find_reason_to_keep(snapshot: Snapshot, node: Node) -> str:
         return f"{balancer} cannot be read, and may send it clients. Run `config test`"
     if "member" in node.roles and not is_member_off(snapshot, node.name):
         return f"its mongod may still run. Stop it first, on its host or with `stop {node.name}`"
-    return ""
+    return None
 
 
 def is_in_use(snapshot: Snapshot, name: str, role: str) -> bool:
@@ -70,21 +70,21 @@ def describe_possible_clients(snapshot: Snapshot, name: str) -> str:
     return f"{problem}. If you know that it is off, use `replace {name}`, or delete its tables from the file by hand"
 
 
-def _describe_use(snapshot: Snapshot, name: str, role: str) -> str:
-    """Return how a node still has this role, or why that is unknown, and what to do; empty if it has left the role."""
+def _describe_use(snapshot: Snapshot, name: str, role: str) -> str | None:
+    """Return how a node still has this role, or why that is unknown, and what to do; None if it has left the role."""
     if role == "member":
         if not (snapshot.replica_set.is_known and snapshot.replica_set.members):
             return "the replica set cannot be read. Run `config test`"
         member = snapshot.find_member(name)
-        return f"it is in the replica set. Run `remove-member {name}` first" if member and member.configured else ""
+        return f"it is in the replica set. Run `remove-member {name}` first" if member and member.configured else None
     if not any(balancer.health is Health.UP for balancer in snapshot.balancers):
         return "no load balancer can be read. Run `config test`"
     if role == "balancer":
-        return "" if _has_balancer_left(snapshot, name) else describe_possible_clients(snapshot, name)
+        return None if _has_balancer_left(snapshot, name) else describe_possible_clients(snapshot, name)
     server = snapshot.find_app_server(name)
     if server and not all(_has_balancer_left(snapshot, entry.balancer) for entry in server.entries):
         return f"it is in a backend. Run `remove-server {name}` first"
-    return ""
+    return None
 
 
 def _has_balancer_left(snapshot: Snapshot, name: str) -> bool:

@@ -24,10 +24,10 @@ def find_address_errors(table: ClusterTable) -> Iterator[str]:
             yield f"$.nodes[{index}].address: {DUPLICATE_ADDRESS_MESSAGE.format(duplicate)}"
 
 
-def _check_address(address: str) -> str:
-    """Return what is wrong with the `address` of a node, or an empty text if it is a bare host name or IP address."""
+def _check_address(address: str) -> str | None:
+    """Return what is wrong with the `address` of a node, or None if it is a bare host name or IP address."""
     if is_ip(address):
-        return ""
+        return None
     if not address.strip() or re.search(r"\s", address.strip()):
         return f"{HOST_FORMAT_HINT}, got '{address}'"
     parts = urlsplit(address.strip() if "://" in address else f"//{address.strip()}")
@@ -37,6 +37,6 @@ def _check_address(address: str) -> str:
     except ValueError:
         return f"{HOST_FORMAT_HINT}, got '{address}'"
     if address == host or address.lower() == host:
-        return ""
+        return None
     fix = f'address = "{host}"' + (f" and port = {port}" if port else "")
     return f"{HOST_FORMAT_HINT}, got '{address}'" + (f"; write {fix}" if host else "")

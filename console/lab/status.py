@@ -91,14 +91,14 @@ def wait_until_healthy(name: str, state_dir: Path, timeout_s: float = 60.0) -> N
     raise LabError(f"Lab {name!r} is not healthy after {timeout_s:.0f} s: {problem}")
 
 
-def _find_problem(name: str, state_dir: Path, layout: Layout) -> str:
+def _find_problem(name: str, state_dir: Path, layout: Layout) -> str | None:
     broken = [f"{node.name} is {node.state}" for node in status(name, state_dir).nodes if node.state != "running"]
     if broken:
         return f"{', '.join(broken)}; repair each node with `watchkeeper lab heal NODE`"
     states = replica_set.read_member_states(layout)
     if not replica_set.is_healthy(states):
         return f"states of the members: {', '.join(states)}" if states else "the replica set has no Primary"
-    return "" if are_pools_up(layout) else "not all application servers are UP on every load balancer"
+    return None if are_pools_up(layout) else "not all application servers are UP on every load balancer"
 
 
 def are_pools_up(layout: Layout) -> bool:

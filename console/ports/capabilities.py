@@ -54,12 +54,13 @@ def _add_refusals(missing: list[type], backend: Backend) -> Backend:
     return replace(backend, unsupported=unsupported, **fields)
 
 
-def find_unsupported_reason(backend: Backend | None, protocol: type) -> str:
-    """Why a backend does not support a capability; empty if it does."""
+def find_unsupported_reason(backend: Backend | None, protocol: type) -> str | None:
+    """Why a backend does not support a capability; None if it does."""
     capability = CAPABILITIES[protocol]
     if backend is None:
-        return "unknown" if capability.unsupported_reason_field else ""
-    return backend.unsupported.get(capability.name) or str(getattr(backend, capability.unsupported_reason_field, ""))
+        return "unknown" if capability.unsupported_reason_field else None
+    reason = backend.unsupported.get(capability.name) or str(getattr(backend, capability.unsupported_reason_field, ""))
+    return reason or None
 
 
 def _list_protocols(port: str) -> list[type]:

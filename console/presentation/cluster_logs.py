@@ -158,8 +158,8 @@ def present_missing(reader: ClusterLogReader, dropped_counts: Mapping[str, int],
         yield Row("", f"{place}: {remark}", Status("in part", StatusLevel.WARNING))
 
 
-def describe_awaited(reader: ClusterLogReader) -> str:
-    return f"waiting for {_name_nodes(reader.awaited_nodes)}" if reader.awaited_nodes else ""
+def describe_awaited(reader: ClusterLogReader) -> str | None:
+    return f"waiting for {_name_nodes(reader.awaited_nodes)}" if reader.awaited_nodes else None
 
 
 def _describe_gaps(gaps: Sequence[LogGap], now: datetime) -> str:

@@ -74,10 +74,10 @@ def present_events(incident: Incident, entries: Iterable[TimelineEntry]) -> list
     return [Row(f"t+{incident.get_seconds_since_start(entry.at):.1f} s", entry.message) for entry in entries]
 
 
-def describe_election_history_error(snapshot: Snapshot | None) -> str:
+def describe_election_history_error(snapshot: Snapshot | None) -> str | None:
     history = snapshot.replica_set.history if snapshot else None
     reason = history.incomplete_reason if history else ""
-    return f"Past elections may be missing: {reason}" if reason else ""
+    return f"Past elections may be missing: {reason}" if reason else None
 
 
 def find_mentioned_incident(incidents: Iterable[Incident], now: datetime) -> Incident | None:

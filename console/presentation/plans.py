@@ -61,11 +61,11 @@ def describe_risk(required: RequiredConfirmation) -> str:
     return " ".join(filter(None, (f"This {plan.risk_description}." if is_safe_but_typed else "", required.warning)))
 
 
-def describe_missing_value(settings: CurrentParameterValues) -> str:
-    """Say what to enter in a form whose plan changes nothing yet; empty if its action needs no value."""
+def describe_missing_value(settings: CurrentParameterValues) -> str | None:
+    """Say what to enter in a form whose plan changes nothing yet; None if its action needs no value."""
     *first, last = [name for name, setting in settings.items() if not setting.is_optional] or [""]
     names = f"{', '.join(first)} or {last}" if first else last
-    return f"Nothing to change yet: enter a new value for {names}." if names else ""
+    return f"Nothing to change yet: enter a new value for {names}." if names else None
 
 
 def format_form_title(plan: Plan, missing_value_hint: str) -> str:

@@ -23,7 +23,7 @@ def list_instructions(plan: Plan) -> list[Instruction]:
     return [each for check in plan.checks if check.preparation for each in check.preparation.instructions]
 
 
-def format_lines_to_copy(plan: Plan) -> str:
+def format_lines_to_copy(plan: Plan) -> str | None:
     """Return the longest block of shell lines in a refused plan.
 
     Blocks are not joined, because they are for different machines.
@@ -33,4 +33,4 @@ def format_lines_to_copy(plan: Plan) -> str:
         if plan.blocking_checks
         else []
     )
-    return max(map("\n".join, blocks), key=lambda block: block.count("\n"), default="")
+    return max(map("\n".join, blocks), key=lambda block: block.count("\n"), default=None)

@@ -36,7 +36,7 @@ def present_health_reports(snapshot: Snapshot, part: AppServer | Balancer | Memb
     health = STATUS_BY_HEALTH[part.health]
     if isinstance(part, Balancer):
         kind = "balancer"
-        conflict = ""
+        conflict = None
         idle = dict.fromkeys(
             f"{server.name} {entry.state}"
             for server in snapshot.app_servers

@@ -116,10 +116,10 @@ class SnapshotFeed:
         lease = self.snapshot.lease if self.snapshot else None
         return None if lease and lease.ours and self.connected else lease
 
-    def find_view_problem(self, name: str) -> str:
-        """Why this view cannot be opened; empty if it can."""
+    def find_view_problem(self, name: str) -> str | None:
+        """Why this view cannot be opened; None if it can."""
         has_data = self.snapshot is not None or name in VIEWS_WITHOUT_SNAPSHOT
-        return "" if has_data else "Cannot open this view yet: still connecting to the cluster"
+        return None if has_data else "Cannot open this view yet: still connecting to the cluster"
 
     def require_archive(self) -> Archive:
         """The recording and the journal. Raises OperatorError if the session is not open yet."""

@@ -73,9 +73,9 @@ class Keymap:
         """The keys of a command, as users know them."""
         return format_keys(self.keys.get(command.id, command.keys))
 
-    def get_main_key(self, command: Command) -> str:
-        """The first key of a command; empty if the user has given all of them to other commands."""
-        return "" if self.keys.get(command.id) == NO_KEY else self.format_keys(command).split()[0]
+    def get_main_key(self, command: Command) -> str | None:
+        """The first key of a command; None if the user has given all of them to other commands."""
+        return None if self.keys.get(command.id) == NO_KEY else self.format_keys(command).split()[0] or None
 
     def list_commands(self, *scopes: str) -> list[tuple[str, Command]]:
         """The commands of these screens with their keys; commands with equal texts are merged."""

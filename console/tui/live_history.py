@@ -47,14 +47,14 @@ class LiveHistory:
         return bool(self._error)
 
     @property
-    def problem(self) -> str:
-        """Why changes may be missing; empty if none are."""
-        return "reading the journal…" if self._error is None else self._error
+    def problem(self) -> str | None:
+        """Why changes may be missing; None if none are."""
+        return "reading the journal…" if self._error is None else self._error or None
 
     @property
-    def omission(self) -> str:
+    def omission(self) -> str | None:
         """Which older changes are left out; a replay has those of its whole recording."""
-        return "" if self._feed.is_replay else self._journal.omission
+        return None if self._feed.is_replay else self._journal.omission
 
     async def read_journal(self) -> None:
         """Add the new records of the journal, also those of other processes."""

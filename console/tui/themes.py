@@ -93,13 +93,13 @@ def read_theme(path: Path) -> Theme:
     return Theme(**table)
 
 
-def read_saved_theme(config_dir: Path, cluster: str) -> str:
-    """The saved theme of a cluster; empty if there is none or the file cannot be read."""
+def read_saved_theme(config_dir: Path, cluster: str) -> str | None:
+    """The saved theme of a cluster; None if there is none or the file cannot be read."""
     try:
         saved = parse_toml(decode_text(read_limited(config_dir / SAVED_THEMES_FILE, MAX_FILE_BYTES)))
     except OSError, ValueError:
-        return ""
-    return str(saved.get(cluster, ""))
+        return None
+    return str(saved[cluster]) if cluster in saved else None
 
 
 def save_theme(config_dir: Path, cluster: str, name: str) -> Path:

@@ -29,7 +29,7 @@ class Tour:
         self.hidden = False
         self._steps: tuple[TourStep, ...] = ()
         self._has_seen_screen = False
-        self._instruction = ""
+        self._instruction: str | None = None
 
     def advance(self, screen: Screen[Any], feed: SnapshotFeed) -> bool:
         """Go to the next step once the dashboard shows the result of this one; returns whether the text has changed."""
@@ -59,9 +59,9 @@ class Tour:
             self._steps = list_tour_steps(feed.snapshot)
         return self._steps[self.step_index] if self.step_index < len(self._steps) else None
 
-    def _find_instruction(self, screen: Screen[Any], feed: SnapshotFeed) -> str:
+    def _find_instruction(self, screen: Screen[Any], feed: SnapshotFeed) -> str | None:
         if step := self._find_step(feed):
             return find_instruction(step, screen, feed)
         if feed.snapshot is None or getattr(screen, "key_scope", "") != "dashboard":
-            return ""
+            return None
         return LAST_INSTRUCTION if self._steps else "The tour starts when every node has been read."

@@ -22,8 +22,8 @@ INSTRUCTION_BY_FIELD = {
 KEY_NAMES = {"esc": "Esc", "enter": "Enter", "tab": "Tab"}
 
 
-def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
-    """Return what to do on this screen, or an empty text if the user has left the tour's path.
+def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str | None:
+    """Return what to do on this screen, or None if the user has left the tour's path.
 
     Esc is named only on a screen that shows the result of this step.
     """
@@ -35,19 +35,19 @@ def find_instruction(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) ->
         case "finder":
             typed = "".join(field.value for field in screen.query(Input))  # it has none until it is composed
             is_on_path = step.command and step.command.startswith(typed)
-            return f"Type {step.command} and press Enter." if is_on_path and not step.key_id else ""
+            return f"Type {step.command} and press Enter." if is_on_path and not step.key_id else None
         case "plan":
             plan = getattr(screen, "plan", None)
-            return _guide_through_form(step, screen) if plan and step.is_reached_by(plan) else ""
+            return _guide_through_form(step, screen) if plan and step.is_reached_by(plan) else None
         case "progress":
             return _guide_through_change(step, screen, feed)
         case "reading" if step.screen == "guided":
-            return _guide_through_form(step, screen) if getattr(screen, "runbook_name", "") == RUNBOOK else ""
+            return _guide_through_form(step, screen) if getattr(screen, "runbook_name", "") == RUNBOOK else None
         case "guided" if step.screen == "guided":
             return _guide_through_runbook(step, screen)
         case scope if scope == step.screen and not isinstance(screen.focused, Input):
             return f"{step.result} {_ask_to_leave(screen)}"
-    return ""
+    return None
 
 
 def describe_step(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
@@ -62,33 +62,33 @@ def describe_step(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> st
     return f"{step.goal}: press {_name_key(screen, step.key_id)}."
 
 
-def _guide_on_dashboard(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
+def _guide_on_dashboard(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str | None:
     if isinstance(screen.focused, Input):
-        return ""
+        return None
     if feed.run and feed.run.outcome is None:
-        return RUNNING_INSTRUCTION if step.is_reached_by(feed.run.plan) else ""
+        return RUNNING_INSTRUCTION if step.is_reached_by(feed.run.plan) else None
     if feed.snapshot and feed.snapshot.replica_set.primary is None:
         return ELECTION_INSTRUCTION
     return describe_step(step, screen, feed)
 
 
-def _guide_through_change(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str:
+def _guide_through_change(step: TourStep, screen: Screen[Any], feed: SnapshotFeed) -> str | None:
     if feed.run is None or not step.is_reached_by(feed.run.plan):
-        return ""
+        return None
     if feed.run.outcome is None:
         return RUNNING_INSTRUCTION
-    return f"This is what clients got. {_ask_to_leave(screen)}" if feed.run.outcome is Outcome.DONE else ""
+    return f"This is what clients got. {_ask_to_leave(screen)}" if feed.run.outcome is Outcome.DONE else None
 
 
-def _guide_through_runbook(step: TourStep, screen: Screen[Any]) -> str:
+def _guide_through_runbook(step: TourStep, screen: Screen[Any]) -> str | None:
     driver = get_navigator(screen.app).runbook_driver
     if driver.run is None or driver.run.progress.runbook.name != RUNBOOK:
-        return ""
+        return None
     if not driver.is_active:
         return f"The runbook has ended. {_ask_to_leave(screen)}"
     if driver.question is None:
         return "The runbook continues by itself. It stops to ask if a plan gets worse."
-    return "" if driver.question.kind == "problem" else _guide_through_form(step, screen)
+    return None if driver.question.kind == "problem" else _guide_through_form(step, screen)
 
 
 def _guide_through_form(step: TourStep, screen: Screen[Any]) -> str:

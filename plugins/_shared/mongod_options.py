@@ -68,8 +68,8 @@ def add_defaults(options: Mapping[str, str]) -> dict[str, str]:
     return {"--port": str(port), "--dbpath": DEFAULT_DATA_PATH, **options}
 
 
-async def find_path_option(commands: CommandRunner, port: int, option: str) -> str:
-    """Return the path that an option such as `--dbpath` has for the mongod with this port; empty if it is unknown.
+async def find_path_option(commands: CommandRunner, port: int, option: str) -> str | None:
+    """Return the path that an option such as `--dbpath` has for the mongod with this port; None if it is unknown.
 
     If no mongod runs, the configuration of the package is read. Raises ReadError.
     """
@@ -77,7 +77,7 @@ async def find_path_option(commands: CommandRunner, port: int, option: str) -> s
     found = [await _read_options(commands, arguments) for arguments in await _list_arguments(commands)]
     paths = [options.get(option, "") for options in found if add_defaults(options)["--port"] == str(port)]
     path = paths[0] if len(paths) == 1 else ""
-    return path if path.startswith("/") and not path.startswith(STREAM_PREFIXES) else ""
+    return path if path.startswith("/") and not path.startswith(STREAM_PREFIXES) else None
 
 
 async def _list_arguments(commands: CommandRunner) -> Sequence[Sequence[str]]:

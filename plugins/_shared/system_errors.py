@@ -6,10 +6,10 @@ import re
 from functools import cache
 
 
-def find_system_error(text: str) -> str:
-    """Return the first error text of the system in this text, or an empty text if there is none."""
+def find_system_error(text: str) -> str | None:
+    """Return the first error text of the system in this text, or None if there is none."""
     found = _compile_pattern().search(text)
-    return found.group() if found else ""
+    return found.group() if found else None
 
 
 @cache

@@ -50,7 +50,7 @@ class Flag:
         self.path = path
         self.state = FlagState()
         self._commands = commands
-        self._sudo_problem = ""
+        self._sudo_problem: str | None = None
         self._sudo_checked_s = -math.inf
 
     async def read(self) -> FlagState:
@@ -98,4 +98,4 @@ class Flag:
         if time.monotonic() >= self._sudo_checked_s + SUDO_CHECK_INTERVAL_S:
             self._sudo_problem = await self._commands.find_sudo_problem(self._list_all_commands())
             self._sudo_checked_s = time.monotonic()
-        return self._sudo_problem
+        return self._sudo_problem or ""

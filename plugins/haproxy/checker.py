@@ -85,17 +85,17 @@ class Checker:
         has_failed = await self.find_error(configuration, path, unchanged_copy)
         return bool(has_failed) and not await self.find_error(configuration)
 
-    async def find_error(self, configuration: Configuration, path: str = "", copy: str = "") -> str:
-        """Why HAProxy rejects the files, or cannot test them; empty: it accepts them."""
+    async def find_error(self, configuration: Configuration, path: str = "", copy: str = "") -> str | None:
+        """Why HAProxy rejects the files, or cannot test them; None: it accepts them."""
         argv = self.make_argv(configuration, path, copy)
         try:
             if len(configuration.files) > 1 and (problem := await self._commands.find_sudo_problem([argv])):
                 return f"{self._commands.host}: cannot test all files of HAProxy together: {problem}"
             result, has_environment = await self._run(argv, configuration)
             if not result.status:
-                return ""
+                return None
             if not has_environment and _blames_only_variables(result, configuration, path, copy):
-                return ""
+                return None
             return await self._explain(argv, result)
         except ReadError as problem:
             return str(problem)

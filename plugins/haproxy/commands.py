@@ -128,14 +128,14 @@ class ServerCommands(ABC):
         if problem:
             raise Unclear(f"the next reload of {self._name} may revert this change: {problem}")
 
-    async def _save(self, backend: str, server: str, admin: Admin) -> str:
-        """Save a server's state, and return why that has failed, or an empty text.
+    async def _save(self, backend: str, server: str, admin: Admin) -> str | None:
+        """Save a server's state, and return why that has failed, or None.
 
         Everything is read again first, because the file gets all running states.
         """
         files = self._state_files
         if not (files.find_own_path(backend) or files.config_problem):
-            return ""
+            return None
         return await self._read_again() or await files.save(backend, server, admin)
 
     @abstractmethod

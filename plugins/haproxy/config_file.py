@@ -234,7 +234,7 @@ class ConfigurationFile:
             if reason and await checker.fails_only_as_copy(configuration, old.path, copies.backup):
                 is_tested = False
                 return ""
-            return reason
+            return reason or ""
 
         await self._open(old.path).replace(old.text, new.text, validate if is_tested else None)
         return is_tested
@@ -257,7 +257,7 @@ class ConfigurationFile:
         error = "" if all(results) else await self._make_checker("test").find_error(configuration)
         if not error and not any(results):
             self._accepted = configuration, time.monotonic()
-        return error, owned | {name: problem_by_path[path] for name, path in path_by_backend.items()}
+        return error or "", owned | {name: problem_by_path[path] or "" for name, path in path_by_backend.items()}
 
     def _find_owner(self, configuration: Configuration, lines: BackendServerLines) -> str | None:
         """Why the lines of a backend are left to the tool that writes them."""

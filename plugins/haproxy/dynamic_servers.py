@@ -54,7 +54,7 @@ def make_backend(name: str, rows: list[StatsRow], config: Mapping[str, ProxyConf
     return Backend(
         name=name,
         refuses_servers=_check_version(version) or refusal or _check_options(options, version),
-        refuses_weights=refusal,
+        refuses_weights=refusal or "",
         all_backups=facts is not None and facts.uses_all_backups,
         agents="agent-check" in options.arguments,
         options=usual.options,
@@ -199,16 +199,16 @@ def _check_options(options: RuntimeOptions, version: str) -> str:
     )
 
 
-def _check_version(version: str) -> str:
+def _check_version(version: str) -> str | None:
     if parse_version(version) < (2, 5, 0):
         return f"HAProxy {version or 'of unknown version'} cannot add servers with health checks: 2.5 and newer can"
-    return ""
+    return None
 
 
-def _check_algorithm(algorithm: str, facts: ProxyConfig | None) -> str:
+def _check_algorithm(algorithm: str, facts: ProxyConfig | None) -> str | None:
     is_consistent = facts is not None and facts.has_consistent_hash
     if algorithm in DYNAMIC_BALANCE_ALGORITHMS or (algorithm in HASH_ALGORITHMS and is_consistent):
-        return ""
+        return None
     if algorithm in HASH_ALGORITHMS:
         if facts is None:
             return f"whether `balance {algorithm}` is consistent is unknown: set `config` to the path of haproxy.cfg"

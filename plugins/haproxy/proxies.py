@@ -111,11 +111,11 @@ class ProxyConfig(msgspec.Struct):
         )
 
     @property
-    def persist_rule(self) -> str:
-        """What keeps sticky clients and those of `use-server` on a server in maintenance; empty: nothing."""
+    def persist_rule(self) -> str | None:
+        """What keeps sticky clients and those of `use-server` on a server in maintenance; None: nothing."""
         if self.has_persist_option:
             return "option persist"
-        return "force-persist" if self.has_force_persist else ""
+        return "force-persist" if self.has_force_persist else None
 
     @property
     def check_rules(self) -> tuple[CheckRule, ...]:

@@ -61,7 +61,7 @@ class SocketRelay:
     """The relay for one socket. It carries one command at a time."""
 
     def __init__(self, shell: Shell, path: str, deadline_s: float, limit_bytes: int) -> None:
-        self.problem = ""
+        self.problem: str | None = None
         """Why sudo cannot be used for a closed socket, with the fix."""
         self._commands = CommandRunner(shell, START_TIMEOUT_S, sudo=True)
         self._path = path
@@ -114,7 +114,7 @@ class SocketRelay:
 
     async def _start(self) -> None:
         self._end_program()
-        self.problem = ""
+        self.problem = None
         interval_s = RECHECK_INTERVAL_S
         try:
             facts = (await self._commands.run(["sh", "-c", FIND_INTERPRETER_SCRIPT, "sh", self._path])).stdout.split()
@@ -126,8 +126,8 @@ class SocketRelay:
             self.problem = f"find out why sudo failed ({str(error) or 'no answer'})"
         self._retry_at_s = time.monotonic() + interval_s
 
-    async def _start_program(self, interpreters: list[str]) -> str:
-        """Start the relay with sudo; return why this host cannot run it, or an empty text.
+    async def _start_program(self, interpreters: list[str]) -> str | None:
+        """Start the relay with sudo; return why this host cannot run it, or None.
 
         Raises ShellError or TimeoutError.
         """
@@ -150,7 +150,7 @@ class SocketRelay:
                 program.close()
                 raise
         self._program = program
-        return ""
+        return None
 
     async def _read_answer(self, program: RunningProgram) -> bytes:
         try:

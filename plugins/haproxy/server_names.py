@@ -34,7 +34,7 @@ def find_own_values(
     return values
 
 
-def make_host_pattern(server: str, host: str) -> str:
-    """`{server}.corp.test` for app1 at app1.corp.test; empty if the host is not named after the server."""
+def make_host_pattern(server: str, host: str) -> str | None:
+    """`{server}.corp.test` for app1 at app1.corp.test; None if the host is not named after the server."""
     pattern, count = re.subn(rf"\b{re.escape(server)}\b", "{server}", host, count=1)
-    return pattern if count and not is_ip(host) else ""
+    return pattern or None if count and not is_ip(host) else None

@@ -58,8 +58,8 @@ class StateFileAccess:
         other_way = "use an account with full sudo" if self._root.uses_sudo else "set `sudo = true` in [[balancers]]"
         return text, f"this user may not write to the folder of {path}: join the group of that folder, or {other_way}"
 
-    async def write(self, path: str, text: str) -> str:
-        """Replace the file; return why that has failed, or an empty text."""
+    async def write(self, path: str, text: str) -> str | None:
+        """Replace the file; return why that has failed, or None."""
         commands = self._root if path in self._sudo_paths else self.commands.with_deadline(WRITE_TIMEOUT_S)
         try:
             result = await commands.send_change(_make_write_argv(path, text), stdin=text)
@@ -69,7 +69,7 @@ class StateFileAccess:
             self._sudo_paths.discard(path)
             return f"cannot write {path}: {describe_failure(result)}"
         report_edit(self._root.host, self._root.change)
-        return ""
+        return None
 
     async def _can_use_sudo(self, path: str, text: str, *, is_closed: bool) -> bool:
         """Whether sudo may write this file.

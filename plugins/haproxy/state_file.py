@@ -130,31 +130,31 @@ class StateFiles:
         saved = {key: state for path in self._contents for key, state in self._list_saved_states(path)}
         return tuple(replace(e, saved=saved.get((e.backend, e.server))) for e in servers) if saved else servers
 
-    async def save(self, backend: str, server: str, admin: Admin) -> str:
-        """Write the running states with this change, as far as the rules allow; return why that has failed."""
+    async def save(self, backend: str, server: str, admin: Admin) -> str | None:
+        """Write the running states with this change, as far as the rules allow; return why that has failed, or None."""
         if problem := await self.explain_unknown_file():
             return problem
         path = self.find_own_path(backend)
-        return await self._write(path, self._make_rules(path).make_lines((backend, server), admin)) if path else ""
+        return await self._write(path, self._make_rules(path).make_lines((backend, server), admin)) if path else None
 
-    async def remove_lines(self, servers: Collection[ServerKey]) -> str:
+    async def remove_lines(self, servers: Collection[ServerKey]) -> str | None:
         """Remove the lines of these servers, and return why that has failed, if it has. It needs no running process."""
         for path, content in self._own_files.items():
             kept = {key: line for key, line in (content.lines or {}).items() if key not in servers}
             if kept != content.lines and (problem := await self._write(path, kept)):
                 return problem
-        return ""
+        return None
 
-    async def explain_unknown_file(self) -> str:
-        """Why it is unknown whether there is a state file; empty if that is known.
+    async def explain_unknown_file(self) -> str | None:
+        """Why it is unknown whether there is a state file; None if that is known.
 
         An account that may never read haproxy.cfg is warned only if the file of the set-up is there.
         """
         if self.config or not self.config_problem:
-            return ""
+            return None
         is_closed = api.classify(self.config_problem).code is api.ReasonCode.PERMISSION_DENIED
         if is_closed and (await self.read(self.standard_path)).lines is None:
-            return ""
+            return None
         return f"its state file is unknown, because haproxy.cfg cannot be read: {self.config_problem}"
 
     def find_saved_servers(self, entries: Collection[api.PoolMember]) -> list[ServerKey]:
@@ -169,10 +169,10 @@ class StateFiles:
             listed += content.lines
         return [key for key in listed if any(self._is_same_server(*key, entry) for entry in entries)]
 
-    def find_own_path(self, backend: str) -> str:
-        """The file in which this console saves the states of a backend; empty if there is none."""
+    def find_own_path(self, backend: str) -> str | None:
+        """The file in which this console saves the states of a backend; None if there is none."""
         path = self.config[backend].state_file if backend in self.config else ""
-        return path if path in self._own_files else ""
+        return path if path in self._own_files else None
 
     def find_saved_state(self, backend: str, server: str) -> api.SavedState | None:
         """Return what is saved for a server, or None unless a file of this console applies to it."""
@@ -199,24 +199,24 @@ class StateFiles:
         lines = (self._contents[path].lines or {}) if path else {}
         return {server for (name, server), line in lines.items() if name == backend and line.admin is not Admin.READY}
 
-    def explain_failed_start(self) -> str:
-        """Return what in a state file may keep a stopped HAProxy from starting, with the fix; empty if nothing does.
+    def explain_failed_start(self) -> str | None:
+        """Return what in a state file may keep a stopped HAProxy from starting, with the fix; None if nothing does.
 
         No action can save the file while HAProxy is stopped.
         """
         for path in self._own_files:
             if problem := self._find_start_problem(path):
                 return f"{problem}: if it does not start, run `sed -i '3,$d' {shlex.quote(path)}` on its host"
-        return ""
+        return None
 
     @property
     def _own_files(self) -> dict[str, FileContent]:
         return {path: content for path, content in self._contents.items() if not content.is_foreign}
 
-    async def _write(self, path: str, lines: Mapping[ServerKey, StateLine]) -> str:
+    async def _write(self, path: str, lines: Mapping[ServerKey, StateLine]) -> str | None:
         content = self._contents[path]
         if self._access is None or content.problem:
-            return "" if lines == content.lines else content.problem
+            return None if lines == content.lines else content.problem
         try:
             return await self._access.write(path, format_state_lines(lines))
         finally:
@@ -244,11 +244,11 @@ class StateFiles:
         lines = self._contents[path].lines or {}
         return StateRules(backends=backends, process=self._process, lines=lines, warnings=warnings)
 
-    def _find_start_problem(self, path: str) -> str:
+    def _find_start_problem(self, path: str) -> str | None:
         rules = self._make_rules(path)
         if rules.warnings.is_fatal and (self._contents[path].is_damaged or rules.has_warning_line):
             return f"HAProxy warns of a line in {path}, and {rules.warnings.reason}"
-        return ""
+        return None
 
     def _list_saved_states(self, path: str) -> Iterator[tuple[ServerKey, api.SavedState]]:
         """Yield what a file has saved for each server, except those that haproxy.cfg lacks or disables."""
@@ -271,9 +271,9 @@ class StateFiles:
                 saved = replace(
                     saved,
                     conflict=self._describe_old_port(entry, is_listed=key in rules.lines),
-                    refuses_drain=refusal or rules.explain_risk(key, Admin.DRAIN),
-                    refuses_maint=refusal or rules.explain_risk(key, Admin.MAINT),
-                    start_problem=start_problem,
+                    refuses_drain=refusal or rules.explain_risk(key, Admin.DRAIN) or "",
+                    refuses_maint=refusal or rules.explain_risk(key, Admin.MAINT) or "",
+                    start_problem=start_problem or "",
                 )
             yield key, saved
 

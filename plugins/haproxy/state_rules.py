@@ -77,16 +77,16 @@ class StateRules(Immutable, kw_only=True):
         spared = filter(None, (self._choose_spared_server(backend, {}) for backend in self.backends))
         return {key for key in spared if self._choose_spared_server(key[0], {key: Admin.DRAIN}) == key}
 
-    def explain_risk(self, key: ServerKey, admin: Admin) -> str:
-        """Why a line with this state could prevent a start; empty if it cannot. A mere doubt removes no line."""
+    def explain_risk(self, key: ServerKey, admin: Admin) -> str | None:
+        """Why a line with this state could prevent a start; None if it cannot. A mere doubt removes no line."""
         is_present = key in self.lines and self.lines[key].admin is admin
         if self.warnings.is_fatal is False or (self.warnings.is_fatal is None and is_present):
-            return ""
+            return None
         if self.backends[key[0]].state_file_scope == "local":  # it warns of a server that has left haproxy.cfg
             return f"a local state file could keep HAProxy from starting, as {self.warnings.reason}; use a global one"
         if self._warns_of_state(admin):
             return f"a saved drain could keep this HAProxy from starting, as {self.warnings.reason}; `maint` is saved"
-        return ""
+        return None
 
     @property
     def has_warning_line(self) -> bool:

@@ -93,8 +93,8 @@ class ConnectFailureDiagnoser:
         own_directory = re.match(PROCESS_PATTERN, PurePosixPath(self._runtime.address).parent.name)
         return not self._runtime.is_local_file and bool(own_directory) and "directory" in facts
 
-    def _describe_listener(self, facts: set[str]) -> str:
-        """Why a socket on which a process listens cannot be opened; empty: unknown."""
+    def _describe_listener(self, facts: set[str]) -> str | None:
+        """Why a socket on which a process listens cannot be opened; None: unknown."""
         path = self._runtime.socket.path
         if "socket" not in facts and "searchable" in facts:
             return f"HAProxy is running, but its socket {path} was deleted: reload HAProxy to create it again"
@@ -111,7 +111,7 @@ class ConnectFailureDiagnoser:
                 "`AllowTcpForwarding` and `DisableForwarding` in sshd_config, SELinux, and the authorized key; "
                 "or set `relay = true` in [shell]"
             )
-        return ""
+        return None
 
 
 def _uses_config(process: HostProcess, config: str, resolved: Mapping[str, str]) -> bool | None:

@@ -36,11 +36,11 @@ class SocketChoice:
         return self.path != failed_path
 
 
-async def find_team_socket(shell: Shell, address: str) -> str:
-    """The path of such a socket beside `address` that this user may open; empty if none is found."""
+async def find_team_socket(shell: Shell, address: str) -> str | None:
+    """The path of such a socket beside `address` that this user may open; None if none is found."""
     prefix = address + TEAM_SOCKET_INFIX
     try:
         path = (await ReadingShell(shell).run(["sh", "-c", FIND_SCRIPT, "sh", prefix])).stdout
     except ShellError:
-        return ""
-    return path if path.startswith(prefix) else ""
+        return None
+    return path if path.startswith(prefix) else None

@@ -60,11 +60,11 @@ class BackendSection(Immutable):
         return (describe_hash(self.algorithm, is_consistent=self.has_consistent_hash),) if is_hashed else ()
 
     @property
-    def read_only_reason(self) -> str:
-        """Why servers and weights cannot be changed at run time; empty: they can."""
+    def read_only_reason(self) -> str | None:
+        """Why servers and weights cannot be changed at run time; None: they can."""
         algorithm = self.algorithm
         if algorithm in DYNAMIC_BALANCE_ALGORITHMS or (algorithm in HASH_ALGORITHMS and self.has_consistent_hash):
-            return ""
+            return None
         return f"`balance {algorithm}` does not allow this; roundrobin, leastconn and random do"
 
 
@@ -99,7 +99,7 @@ def make_backend(name: str, section: BackendSection, foreign_drain: str = "") ->
     return Backend(
         name=name,
         refuses_servers=section.read_only_reason or foreign_drain,
-        refuses_weights=section.read_only_reason,
+        refuses_weights=section.read_only_reason or "",
         options=" ".join(options),
         host_pattern=make_host_pattern(server_name, host) or "{server}",
         checks=section.has_checks,

@@ -139,8 +139,8 @@ class Keepalived:
                 commands += await list_test_commands(self._commands, self._settings.unit)
         return await self._commands.list_permissions([*commands, *map(SudoCommand, changes)])
 
-    async def _find_read_problem(self) -> str:
-        """Why sudo does not allow reading the state; empty if it does. Raises ReadError."""
+    async def _find_read_problem(self) -> str | None:
+        """Why sudo does not allow reading the state; None if it does. Raises ReadError."""
         return await self._commands.find_sudo_problem(await self._make_read_argvs())
 
     async def _make_read_argvs(self) -> tuple[tuple[str, ...], tuple[str, ...]]:
@@ -173,7 +173,7 @@ class Keepalived:
                 self._commands.find_sudo_problem(list(self._change_argvs.values())),
                 self._find_read_problem(),
             )
-            view = replace(view, forbidden=change_problem)
+            view = replace(view, forbidden=change_problem or "")
             if read_problem:
                 reason = "sudo does not allow reading it; `watchkeeper config roles` prints the rules"
                 return replace(view, reason=reason if view.is_running else "", forbidden=view.forbidden or reason)

@@ -63,7 +63,7 @@ class DataDiskMeter:
             return
         port = self._node.port or api.split(self._node.address)[1] or DEFAULT_PORT
         with suppress(ReadError):
-            self._path = await find_path_option(commands, port, "--dbpath")
+            self._path = await find_path_option(commands, port, "--dbpath") or ""
             self._searched_s = time.monotonic()
 
 

@@ -40,7 +40,7 @@ class MemberLogs:
             return ""
         commands = CommandRunner(shells.on(host), COMMAND_TIMEOUT_S, host=host)
         port = line.port or self._default_port
-        self._paths[node] = line.log_path or await find_path_option(commands, port, "--logpath")
+        self._paths[node] = line.log_path or await find_path_option(commands, port, "--logpath") or ""
         return self._paths[node]
 
     async def read_memory(self, node: str, lines: int, *, connections: bool) -> api.MemberLog | None:

@@ -22,20 +22,20 @@ END_OF_LIFE_DATES = {
 }
 
 
-def infer_release(hello: Document) -> str:
-    """The release, such as `8.1`; empty for a series not in this table."""
+def infer_release(hello: Document) -> str | None:
+    """The release, such as `8.1`; None for a series not in this table."""
     wire = int(hello.get("maxWireVersion", 0))
     if not min(WIRE_VERSIONS.values()) <= wire <= max(WIRE_VERSIONS.values()):
-        return ""
+        return None
     series, first = max((pair for pair in WIRE_VERSIONS.items() if pair[1] <= wire), key=lambda pair: pair[1])
     # From 5.0 on, each release adds one: 26 is 8.1, because 8.0 has 25.
     return f"{series.partition('.')[0]}.{wire - first}" if wire > WIRE_VERSIONS["5.0"] - 1 else "4.4"
 
 
-def describe_unsupported_version(wire_version: int | None) -> str:
-    """Why a server with this `maxWireVersion` cannot be read; empty if it is new enough, or has not answered."""
+def describe_unsupported_version(wire_version: int | None) -> str | None:
+    """Why a server with this `maxWireVersion` cannot be read; None if it is new enough, or has not answered."""
     if not wire_version or wire_version >= MIN_SUPPORTED_WIRE_VERSION:
-        return ""
+        return None
     version = OLD_RELEASE_BY_WIRE_VERSION.get(wire_version, f"before {MIN_SUPPORTED_SERVER_VERSION}")
     return f"MongoDB {version} is not supported: upgrade it to {MIN_SUPPORTED_SERVER_VERSION} or newer"
 

@@ -260,10 +260,10 @@ def _describe_missing_users(use: Use, monitor: Login, operator: Login | None, op
         yield f"Then add username = {json.dumps(OPERATOR_USER)} and its password to [replica_set.operator]."
 
 
-def read_subject(certificate_file: str) -> str:
-    """The subject of a certificate as MongoDB writes it; empty without a certificate."""
+def read_subject(certificate_file: str) -> str | None:
+    """The subject of a certificate as MongoDB writes it; None without a certificate."""
     if not certificate_file:
-        return ""
+        return None
 
     names = {NameOID.EMAIL_ADDRESS: "emailAddress", NameOID.SERIAL_NUMBER: "serialNumber"}
     return x509.load_pem_x509_certificate(Path(certificate_file).read_bytes()).subject.rfc4514_string(names)

@@ -179,7 +179,7 @@ class SpareMemberReader:
         at = datetime.now(UTC)
         hello, version = await api.run_together(client.admin.command("hello"), read_version(client))
         middle = at + timedelta(seconds=(time.monotonic() - start_s) / 2)
-        version = version or infer_release(hello)
+        version = version or infer_release(hello) or ""
         topology = hello.get("topologyVersion") or {}
         series = ".".join(version.split(".")[:2])
         # A mongod increments this with each topology change: 0 means that it has never had a configuration.

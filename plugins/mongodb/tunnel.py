@@ -47,8 +47,8 @@ def detect_member_tunnel_failure(tunnel: Tunnel | None, address: str) -> Abstrac
     return tunnel.detect_tunnel_failure(*_split_address(address)) if tunnel else nullcontext()
 
 
-def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str:
-    return tunnel.get_failure(*_split_address(address)) if tunnel else ""
+def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str | None:
+    return tunnel.get_failure(*_split_address(address)) or None if tunnel else None
 
 
 async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> None:

@@ -254,7 +254,7 @@ class Nginx:
         if managed := next(filter(None, (config.refusal_by_upstream[each.name] for each in upstreams)), None):
             return managed
         if time.monotonic() >= self._checked_at_s + WRITE_ACCESS_CHECK_INTERVAL_S:
-            self._refusal = await self._configuration.find_write_problem(upstreams)
+            self._refusal = await self._configuration.find_write_problem(upstreams) or ""
             self._checked_at_s = time.monotonic()
         return self._refusal
 

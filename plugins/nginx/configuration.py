@@ -156,8 +156,8 @@ class ConfigManager:
         if result.status:
             raise api.Refused(f"{self._host}: `nginx -t` failed: {describe_error(result)}")
 
-    async def find_write_problem(self, upstreams: Sequence[Upstream]) -> str:
-        """Why the files cannot be changed, by a dry run; empty: they can."""
+    async def find_write_problem(self, upstreams: Sequence[Upstream]) -> str | None:
+        """Why the files cannot be changed, by a dry run; None: they can."""
         files = dict.fromkeys(file for upstream in upstreams for file in upstream.files)
         for file in files:
             if reason := await self._make_file(file).find_write_problem():
@@ -167,7 +167,7 @@ class ConfigManager:
                 return f"sudo does not allow this user to run '{shlex.join(self._reload_argv)}' without a password"
         except ReadError as problem:
             return str(problem)
-        return ""
+        return None
 
     async def list_permissions(self, use: api.Use, names: Sequence[str]) -> tuple[api.Permission, ...]:
         """The lines for sudoers to read the configuration, and to change the files with these upstreams."""
@@ -239,8 +239,8 @@ class ConfigManager:
             raise api.Unclear(f"{self._host}: {reason}; {file.path} was restored, but not loaded: {error}")
         raise api.Refused(f"{self._host}: {reason}; {file.path} was restored")
 
-    async def _reload(self, timeout_s: float) -> str:
-        """Test the files and reload nginx; return why no new workers have started, or an empty text."""
+    async def _reload(self, timeout_s: float) -> str | None:
+        """Test the files and reload nginx; return why no new workers have started, or None."""
         try:
             workers = (await self.read_processes()).worker_pids
             if (test := await self._run_nginx("-t")).status:
@@ -249,7 +249,7 @@ class ConfigManager:
             if reload.status:
                 return f"`nginx -s reload` failed: {describe_error(reload)}"
             if await api.wait_until(partial(self._are_replaced, workers), timeout_s, holds=bool, interval_s=0.1):
-                return ""
+                return None
         except (ReadError, api.Unclear) as problem:
             return str(problem)
         return f"no new worker processes started within {timeout_s:g} s of the reload"

@@ -186,13 +186,13 @@ def _choose_check(pools: Sequence[str], checks_by_pool: Mapping[str, list[Writte
     return chosen, ""
 
 
-def _check_address(line: ServerLine) -> str:
-    """Why a server has no address that can be written; empty: it has one."""
+def _check_address(line: ServerLine) -> str | None:
+    """Why a server has no address that can be written; None: it has one."""
     if line.address.startswith("unix:"):
         return "uses a Unix socket"
     if any(word.startswith("service=") for word, _, _ in line.words[2:]):
         return "comes from DNS records (`service`)"
-    return ""
+    return None
 
 
 def _describe_direct_passes(upstreams: Container[str], passes: Sequence[Pass]) -> Iterator[str]:

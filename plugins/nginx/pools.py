@@ -28,13 +28,13 @@ def assign_server_names[ServerT](nodes: tuple[NodeLine, ...], by_address: Mappin
 
 def find_new_server_problem(
     nodes: tuple[NodeLine, ...], upstream: str, used: Collection[str], name: str, address: str
-) -> str:
-    """Why a server cannot be added to an upstream that has the addresses `used`; empty: it can."""
+) -> str | None:
+    """Why a server cannot be added to an upstream that has the addresses `used`; None: it can."""
     if address in used or name in assign_server_names(nodes, dict.fromkeys(used)):
         return f"{name} is already in upstream {upstream}"
     if name not in assign_server_names(nodes, dict.fromkeys([*used, address])):
         return f"the cluster file has another address for {name} than {address}"
-    return ""
+    return None
 
 
 def supports_drain(version: str) -> bool:

@@ -28,8 +28,8 @@ async def explain_missing_master(
     return (Health.UNKNOWN, f"{symptom}; {reason}") if reason else (Health.DOWN, f"nginx is not running: {symptom}")
 
 
-async def _check_stopped(commands: CommandRunner, program: Sequence[str]) -> str:
-    """Why nginx may be serving clients; empty if it is stopped."""
+async def _check_stopped(commands: CommandRunner, program: Sequence[str]) -> str | None:
+    """Why nginx may be serving clients; None if it is stopped."""
     build = await commands.run([*program, "-V"])
     if build.status:
         return f"{program[0]} cannot be run: check `host` and `program` in the cluster file"
@@ -50,4 +50,4 @@ async def _check_stopped(commands: CommandRunner, program: Sequence[str]) -> str
     for pid, config in configs.items():
         if own not in resolved or config not in resolved or resolved[own] == resolved[config] or "-c" not in program:
             return f"nginx runs as process {pid}: correct `pid_file` in the cluster file"
-    return ""
+    return None

@@ -217,10 +217,10 @@ class ProxmoxResizer(_GuestPort):
         return {"cores": f"{cpus / sockets:.0f}", **vcpus}
 
 
-def _find_memory_size_problem(config: Mapping[str, Any], memory_mib: int) -> str:
-    """Why this memory is impossible, with the nearest possible sizes; empty if it is possible."""
+def _find_memory_size_problem(config: Mapping[str, Any], memory_mib: int) -> str | None:
+    """Why this memory is impossible, with the nearest possible sizes; None if it is possible."""
     if "memory" not in _parse_hotplug(config):
-        return ""
+        return None
     static_mib = STATIC_MEMORY_MIB
     first_mib = FIRST_DIMM_SIZE_MIB
     if str(config.get("hugepages")) == "1024":
@@ -229,7 +229,7 @@ def _find_memory_size_problem(config: Mapping[str, Any], memory_mib: int) -> str
     modules_mib = (first_mib * 2 ** (number // DIMMS_PER_SIZE_DOUBLING) for number in range(MAX_DIMMS))
     sizes_mib = list(accumulate(modules_mib, initial=static_mib))
     if memory_mib in sizes_mib:
-        return ""
+        return None
     if not sizes_mib[0] < memory_mib < sizes_mib[-1]:
         return f"with hotplug, memory must be between {sizes_mib[0]} and {sizes_mib[-1]} MiB"
     lower = max(size for size in sizes_mib if size < memory_mib)

@@ -91,8 +91,8 @@ class Guest:
     async def close(self) -> None:
         await self._api.close()
 
-    async def _wait_for_task(self, upid: str) -> str:
-        """Wait for the end of a task; return why it has failed, or an empty text. Raises Unclear."""
+    async def _wait_for_task(self, upid: str) -> str | None:
+        """Wait for the end of a task; return why it has failed, or None. Raises Unclear."""
         task = await wait_until(
             partial(self._read_task, upid),
             self._task_deadline_s,
@@ -103,7 +103,7 @@ class Guest:
             raise Unclear(f"task {upid} did not finish within {self._task_deadline_s:g} s")
         result = str(task.get("exitstatus") or "the task failed")
         self.warnings = await self._read_warnings(upid, result) if WARNINGS_PATTERN.fullmatch(result) else ""
-        return "" if result == "OK" or self.warnings else result
+        return None if result == "OK" or self.warnings else result or None
 
     async def _read_task(self, upid: str) -> Any:
         try:

@@ -43,15 +43,15 @@ class Gateway:
         self._recovered_s = float("-inf")
 
     @property
-    def problem(self) -> str:
-        """Why it forwards nothing at present; empty also before its first use."""
+    def problem(self) -> str | None:
+        """Why it forwards nothing at present; None also before its first use."""
         if self._login_problem:
             return f"no SSH tunnel: {self._login_problem}"
         if self._carrier and self._carrier.is_closed():
             return f"the SSH tunnel through {self.name} was lost"
         if self._ping and not self._ping.done() and time.monotonic() >= self._ping_deadline_s:
             return f"the SSH tunnel through {self.name} does not answer"
-        return ""
+        return None
 
     def get_failure(self, since_s: float | None = None) -> str:
         """Return the tunnel's present problem, or one that ended after this time; by default, just now."""

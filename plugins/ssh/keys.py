@@ -45,10 +45,10 @@ class OfferedKeys(Immutable, kw_only=True):
         return ", ".join([*(files or ["no key file"]), agent_keys if loaded else "no key in the SSH agent"])
 
     @property
-    def skipped_key_reason(self) -> str:
-        """Why a key file is not used, with the fix; empty if an agent has the key, or all are used."""
+    def skipped_key_reason(self) -> str | None:
+        """Why a key file is not used, with the fix; None if an agent has the key, or all are used."""
         offered = {pair.key_public_data for pair in self.key_pairs}
-        return next((file.problem for file in self.files if file.problem and file.public_key not in offered), "")
+        return next((file.problem for file in self.files if file.problem and file.public_key not in offered), None)
 
 
 class KeySources(Immutable, kw_only=True):

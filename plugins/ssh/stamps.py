@@ -19,6 +19,6 @@ def make_file_stamp_argv(paths: Sequence[str]) -> tuple[str, ...]:
     return "find", "-L", *paths, "-maxdepth", "1", "-printf", r"%i %s %C@ %p\n"
 
 
-def parse_file_stamp(paths: Sequence[str], result: Completed) -> str:
-    """Return a text that changes with these files; it is empty if this user cannot see one of the paths."""
-    return result.stdout if all(f" {path}\n" in result.stdout for path in paths) else ""
+def parse_file_stamp(paths: Sequence[str], result: Completed) -> str | None:
+    """Return a text that changes with these files; None if this user cannot see one of the paths."""
+    return result.stdout if all(f" {path}\n" in result.stdout for path in paths) else None

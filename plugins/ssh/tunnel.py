@@ -158,14 +158,14 @@ async def _find_working(gateways: list[Gateway]) -> Gateway:
     return gateways[-1]
 
 
-async def _resolve_here(host: str) -> str:
-    """The IP address of a name, if it means the same machine on other hosts; otherwise empty."""
+async def _resolve_here(host: str) -> str | None:
+    """The IP address of a name, if it means the same machine on other hosts; otherwise None."""
     with suppress(OSError, UnicodeError):
         async with asyncio.timeout(RESOLVE_TIMEOUT_S):
             results = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
         if (address := str(results[0][4][0])) != host and not is_loopback(address):
             return address
-    return ""
+    return None
 
 
 async def _connect_directly(host: str, port: int) -> socket.socket:

@@ -101,7 +101,7 @@ class SystemdService:
             node=node,
             state=state,
             reason=reason,
-            forbidden=forbidden,
+            forbidden=forbidden or "",
             restarting=_is_restarting(properties),
             automatic_restart=await self._restarts.read(properties),
             parts=(part,),
@@ -325,18 +325,18 @@ def _describe_state(properties: dict[str, str]) -> str:
 PROVIDES = {"service": SystemdService, "size": SystemdResizer}
 
 
-async def find_new_name(commands: CommandRunner, unit: str) -> str:
-    """The only unit whose name differs by nothing but a version, as php8.3-fpm does from php8.2-fpm; else empty.
+async def find_new_name(commands: CommandRunner, unit: str) -> str | None:
+    """The only unit whose name differs by nothing but a version, as php8.3-fpm does from php8.2-fpm; else None.
 
     A number without a dot is no version: mongod2 is another member than mongod1.
     """
     parts = VERSION_PATTERN.split(unit.removesuffix(SERVICE_SUFFIX))
     if len(parts) == 1 or "@" in unit:
-        return ""
+        return None
     try:
         found = await commands.read_fact(MatchingUnits(("*".join(parts) + SERVICE_SUFFIX,), ("Id", "LoadState")))
     except ReadError:
-        return ""
+        return None
     loaded = {each.get("Id", "").removesuffix(SERVICE_SUFFIX) for each in found if each.get("LoadState") == "loaded"}
     names = [name for name in loaded if VERSION_PATTERN.split(name) == parts]
-    return names[0] + (SERVICE_SUFFIX if unit.endswith(SERVICE_SUFFIX) else "") if len(names) == 1 else ""
+    return names[0] + (SERVICE_SUFFIX if unit.endswith(SERVICE_SUFFIX) else "") if len(names) == 1 else None

@@ -192,16 +192,16 @@ class UnitConfigurationTest:
             return api.Verification(None, f"{self._unit} first {preparation}; without that, it is {verdict.detail}")
         return verdict
 
-    def _find_preparation(self, result: api.Completed) -> str:
-        """What the unit does at its start that may remove this error; empty: nothing."""
-        error = find_error(result, self._program.error_pattern)
+    def _find_preparation(self, result: api.Completed) -> str | None:
+        """What the unit does at its start that may remove this error; None: nothing."""
+        error = find_error(result, self._program.error_pattern) or ""
         paths = [*self.start.created_folders, *self.start.mounted_paths]
         for program, *arguments in self.start.preparations:
             if basename(program) in SIMPLE_PREPARATIONS:
                 paths += [argument for argument in arguments if argument.startswith("/")]
             elif find_program(program) is not self._program:
                 return f"runs {program}"
-        return next((f"prepares {path}" for path in paths if path in error), "")
+        return next((f"prepares {path}" for path in paths if path in error), None)
 
     async def _may_use_variables(self) -> bool:
         """Whether the result can depend on variables of the unit that the command of the test does not set."""
@@ -216,15 +216,16 @@ class UnitConfigurationTest:
             return False
         return await may_contain(self._commands, await self.list_files(), pattern)
 
-    async def _find_changeable_path(self) -> str:
-        """Return a path of the test that another user can change, or an empty text.
+    async def _find_changeable_path(self) -> str | None:
+        """Return a path of the test that another user can change, or None.
 
         Environment files count, because they decide which command the printed rule allows.
         """
         start = self.start
         paths = [*await self.list_files(), *(path for path, _ in start.environment_files), join("/", start.program)]
         paths.append(join(start.directory, basename(start.program)))  # stands for any relative path
-        return api.clean(await find_changeable_path(self._commands, paths, start.user))
+        path = await find_changeable_path(self._commands, paths, start.user)
+        return api.clean(path) if path else None
 
 
 def identify_program(unit: str, start: StartCommand) -> TestableProgram | None:

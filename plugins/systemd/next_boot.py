@@ -69,7 +69,7 @@ class UnitBoot:
         test = await self._find_test()
         return await test.replace_if_writing() if test else None
 
-    async def find_restart_reason(self) -> str:
+    async def find_restart_reason(self) -> str | None:
         start, properties = await api.run_together(
             read_start_command(self._commands, self._unit),
             self._commands.read_fact(UnitProperties(self._unit, ("ActiveState", "NeedDaemonReload"))),
@@ -85,7 +85,7 @@ class UnitBoot:
             and await has_newer_files(self._commands, self._unit, [start.program])
         ):
             return f"{start.program} has changed since the start of {self._unit}"
-        return ""
+        return None
 
     async def _find_program_faults(self, virtual_addresses: Collection[str]) -> Sequence[api.Verification | None]:
         if not (test := await self._find_test()):

@@ -71,7 +71,7 @@ class SystemdResizer:
             forbidden = await self._commands.find_sudo_problem([self._make_argv(size)], self._args_pattern)
         except (ReadError, ValueError) as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
-        return replace(usage.to_view(node, self._host_size, live=live, forbidden=forbidden), subject=self._unit)
+        return replace(usage.to_view(node, self._host_size, live=live, forbidden=forbidden or ""), subject=self._unit)
 
     async def resize(self, size: Size) -> None:
         """Change the size. Raises Refused with the error of systemd, or if the size was not saved; or Unclear."""
@@ -88,8 +88,8 @@ class SystemdResizer:
             await self._commands.change(self._make_argv(before.only(size)))
             raise Refused(f"{node}: {reason}; the previous size was restored")
 
-    async def _check_saved(self, unit: str, size: Size) -> str:
-        """Why the new size was not saved; empty: it was. Raises Unclear."""
+    async def _check_saved(self, unit: str, size: Size) -> str | None:
+        """Why the new size was not saved; None: it was. Raises Unclear."""
         folder = f"{DROP_IN_DIR if self._settings.persistent else RUNTIME_DROP_IN_DIR}/{unit}.d"
         for limit in self._format_limits(size):
             name, _, value = limit.partition("=")
@@ -101,7 +101,7 @@ class SystemdResizer:
                 raise Unclear(f"{node}: {name} was set, but whether it persists is unknown: {problem}") from None
             if not any(_is_saved_as(value, line.partition("=")[2]) for line in lines if line.startswith(f"{name}=")):
                 return f"{limit} was not saved in {path}, and systemd reported no error: check for a full disk"
-        return ""
+        return None
 
     def resize_command(self, size: Size) -> str:
         return self._commands.format_command(self._make_argv(size))

@@ -55,7 +55,7 @@ def cluster(path: Path) -> object:
     return ClusterFile.read(path, PluginLoader(()))
 
 
-async def key(path: Path) -> str:
+async def key(path: Path) -> str | None:
     """Why a key file is not used."""
     async with KeySources(paths=[path], certificates=[path]).load() as offer:
         return offer.skipped_key_reason

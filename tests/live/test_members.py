@@ -64,7 +64,7 @@ async def test_a_member_joins_with_priority_0_and_tags(lab: RunningLab, tmp_path
         settings = find_past_settings(await session.read_newest_records(), snapshot, session.file.layout, "db4")
     assert settings
     assert (settings.votes, settings.priority, settings.tags) == (1, 0, (("rack", "2"), ("site", "b")))
-    assert describe_special_settings(settings) == ""
+    assert describe_special_settings(settings) is None
 
 
 async def test_the_chosen_member_becomes_primary_and_all_priorities_are_restored(

@@ -30,8 +30,8 @@ class MemoryBoot:
     async def replace_writing_test(self) -> None:
         """Return None, because no simulated test writes."""
 
-    async def find_restart_reason(self) -> str:
-        return ""
+    async def find_restart_reason(self) -> str | None:
+        return None
 
     async def verify_mounts(self, paths: Sequence[str]) -> api.Verification:
         if self._node in self._world.nodes_with_manual_mount:
@@ -47,8 +47,8 @@ class MemoryBoot:
     async def read_kernels(self) -> Kernels:
         return self._world.kernels_by_node.get(self._node, USUAL_KERNELS)
 
-    async def find_reboot_reason(self) -> str:
-        return ""
+    async def find_reboot_reason(self) -> str | None:
+        return None
 
     async def read_file_stamp(self, paths: Sequence[str]) -> str:
         if self._node in self._world.nodes_with_closed_folder:

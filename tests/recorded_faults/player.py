@@ -116,10 +116,10 @@ class RecordedPoller:
 class RecordedBoard(TeamBoard):
     """All its runs are those of the recorded console."""
 
-    unread_reason = ""
+    unread_reason: str | None = None
     _runs: tuple[SharedRun, ...] = ()
 
-    def set_shared_runs(self, runs: tuple[SharedRun, ...], problem: str) -> None:
+    def set_shared_runs(self, runs: tuple[SharedRun, ...], problem: str | None) -> None:
         self._runs = runs
         self.unread_reason = problem
         self.journal_id = runs[0].journal_id if runs else None

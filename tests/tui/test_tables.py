@@ -48,9 +48,9 @@ def test_a_filter_is_a_pattern_a_negated_pattern_or_letters_in_order(words: str,
 
 def test_an_invalid_pattern_is_reported_with_the_reason() -> None:
     assert find_pattern_error("[") == "not a valid pattern: unterminated character set"
-    assert find_pattern_error("! (") != ""
-    assert find_pattern_error("-f [") == ""
-    assert find_pattern_error("app1") == ""
+    assert find_pattern_error("! (") is not None
+    assert find_pattern_error("-f [") is None
+    assert find_pattern_error("app1") is None
 
 
 @pytest.mark.parametrize(

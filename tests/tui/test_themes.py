@@ -170,14 +170,14 @@ async def test_a_theme_is_saved_for_a_cluster(tmp_path: Path) -> None:
         kept = app.theme
         assert kept != "watchkeeper-dark"
     assert read_saved_theme(tmp_path, "passwork-prod") == kept
-    assert read_saved_theme(tmp_path, "another") == ""
+    assert read_saved_theme(tmp_path, "another") is None
     save_theme(tmp_path, "another", "high-contrast")
     assert read_saved_theme(tmp_path, "passwork-prod") == kept
 
 
 def test_an_invalid_file_of_saved_themes_is_ignored(tmp_path: Path) -> None:
     (tmp_path / "themes.toml").write_text("= nothing")
-    assert read_saved_theme(tmp_path, "prod") == ""
+    assert read_saved_theme(tmp_path, "prod") is None
 
 
 def find_own_colours(app: Console) -> set[str]:

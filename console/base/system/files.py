@@ -68,8 +68,8 @@ def write_atomically(path: Path, content: str | bytes, *, keep_permissions: bool
         temporary.unlink(missing_ok=True)
 
 
-def find_unwritable_reason(path: Path) -> str:
-    """Why this user cannot replace the file and keep its permissions; empty if they can."""
+def find_unwritable_reason(path: Path) -> str | None:
+    """Why this user cannot replace the file and keep its permissions; None if they can."""
     file = path.resolve()
     if not os.access(file, os.W_OK) or not file.is_file():
         return "you may not write to it"
@@ -78,7 +78,7 @@ def find_unwritable_reason(path: Path) -> str:
     if not os.access(file.parent, os.W_OK):
         return "you may not write to its directory"
     if os.geteuid() == 0:
-        return ""
+        return None
     status = file.stat()
     folder = file.parent.stat()
     if folder.st_mode & stat.S_ISVTX and os.geteuid() not in (status.st_uid, folder.st_uid):
@@ -86,7 +86,7 @@ def find_unwritable_reason(path: Path) -> str:
     inherits_group = folder.st_mode & stat.S_ISGID and folder.st_gid == status.st_gid
     if _has_group_rights(status) and not inherits_group and status.st_gid not in (os.getegid(), *os.getgroups()):
         return f"you are not in its group {_find_group_name(status.st_gid)} (change that with `chgrp`)"
-    return ""
+    return None
 
 
 def _copy_ownership(status: os.stat_result, descriptor: int) -> None:
@@ -120,8 +120,8 @@ def _is_mount_point(file: Path) -> bool:
     return False
 
 
-def describe_world_writable_risk(path: Path) -> str:
-    """Why every user of this machine can change a file, and how to prevent it; empty if they cannot.
+def describe_world_writable_risk(path: Path) -> str | None:
+    """Why every user of this machine can change a file, and how to prevent it; None if they cannot.
 
     Raises OSError.
     """
@@ -133,7 +133,7 @@ def describe_world_writable_risk(path: Path) -> str:
         replaceable = mode & stat.S_IWOTH and not mode & stat.S_ISVTX  # as in /tmp, where only owners replace files
         if replaceable and os.access(folder, os.W_OK):  # not on a read-only filesystem
             return f"every user of this machine can replace it. Run `chmod o-w {folder}`"
-    return ""
+    return None
 
 
 def format_file_uri(path: Path) -> str:

@@ -75,15 +75,15 @@ def list_crashed_runs(folder: Path, cluster: str) -> tuple[str, ...]:
     return tuple(run for run in content.get("runs", ()) if run != content.get("run") or has_writer_exited(process))
 
 
-def describe_lock_holder(folder: Path, cluster: str) -> str:
-    """Describe the change that holds the lock on this machine, or return an empty text if none does.
+def describe_lock_holder(folder: Path, cluster: str) -> str | None:
+    """Describe the change that holds the lock on this machine, or return None if none does.
 
     The file is only read, because taking the lock as a test could make a real run be refused.
     """
     content = _peek_at_lock_file(folder, cluster)
     process = content.get("process")
     is_held = content.get("run") and isinstance(process, dict) and is_writer_alive(process)
-    return f"{content.get('says', 'unknown')} on this machine" if is_held else ""
+    return f"{content.get('says', 'unknown')} on this machine" if is_held else None
 
 
 def _peek_at_lock_file(folder: Path, cluster: str) -> dict[str, Any]:

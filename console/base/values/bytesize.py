@@ -45,14 +45,14 @@ class ByteSize(int):
         return super().__new__(cls, size_bytes)
 
 
-def describe_ambiguous_size(text: str) -> str:
-    """What to type instead of a size such as `8.192M`, which is 8 GiB in many languages; empty for any other text.
+def describe_ambiguous_size(text: str) -> str | None:
+    """What to type instead of a size such as `8.192M`, which is 8 GiB in many languages; None for any other text.
 
     It is only for what is typed now. In a file or a journal, a point always begins a fraction.
     """
     match = SIZE_PATTERN.fullmatch(text.strip().lower())
     if not (match and match[2] in BYTES_PER_UNIT and THOUSANDS_PATTERN.fullmatch(match[1].replace(".", ","))):
-        return ""
+        return None
     whole = re.sub(r"[.,\s]", "", text)
     fraction = format_exact_bytes(ByteSize(text.replace(",", "."))).replace(" ", "")
     return f"'{text}' has two meanings; type {whole}, or {fraction} for the fraction"

@@ -19,19 +19,19 @@ def make_matcher(query: str) -> Callable[[str], bool]:
     return _compile_matcher(query if not find_pattern_error(query) else re.escape(query))
 
 
-def find_pattern_error(query: str) -> str:
-    """Why a filter is searched for as plain text; empty when it is a valid pattern."""
+def find_pattern_error(query: str) -> str | None:
+    """Why a filter is searched for as plain text; None when it is a valid pattern."""
     if query.startswith("!"):
         return find_pattern_error(query[1:].lstrip())
     if query.startswith(FUZZY_SEARCH_PREFIX):
-        return ""
+        return None
     try:
         re.compile(query)
     except re.error as error:
         return f"not a valid pattern: {error.msg}"
     except (OverflowError, RecursionError) as error:  # for a very large repetition, and for too many groups
         return f"not a valid pattern: {error}"
-    return ""
+    return None
 
 
 def _compile_matcher(query: str) -> Callable[[str], bool]:

@@ -87,8 +87,8 @@ def begin_with_preparation(plan: Plan, name: str, steps: Sequence[Step]) -> Plan
     )
 
 
-def find_obstacle(snapshot: Snapshot, node: Node, corrections: Corrections) -> str:
-    """Return why the console leaves these corrections to a person (rule 1); empty if it may make them."""
+def find_obstacle(snapshot: Snapshot, node: Node, corrections: Corrections) -> str | None:
+    """Return why the console leaves these corrections to a person (rule 1); None if it may make them."""
     spare = _find_spare(snapshot, node.name)
     if corrections.obstacle:
         return corrections.obstacle
@@ -104,7 +104,7 @@ def find_obstacle(snapshot: Snapshot, node: Node, corrections: Corrections) -> s
         return f"the stop of {node.name} would stop more than its own program"
     if node.service_state is ServiceState.UNKNOWN and not node.is_in_restart_loop:
         return f"the service of {node.name} is {node.service_state_text}"
-    return f"you may not restart {node.name}" if node.start_stop_denial_reason else ""
+    return f"you may not restart {node.name}" if node.start_stop_denial_reason else None
 
 
 def _find_spare(snapshot: Snapshot, name: str) -> SpareMember | None:

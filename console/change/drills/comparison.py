@@ -113,11 +113,11 @@ def _list_failure_counts(results: Sequence[DrillResult]) -> list[str]:
     return [f"{result.balancer_failure_count} of {result.balancer_request_count}" for result in counted]
 
 
-def _describe_writes(result: DrillResult) -> str:
+def _describe_writes(result: DrillResult) -> str | None:
     date = format_date(result.at)
     if result.write_probe:
         return f"{_format_gap(result.write_probe)} (measured, {date})"
-    return "" if result.primary_gap_s is None else f"at least {result.primary_gap_s:.2f} s (estimated, {date})"
+    return None if result.primary_gap_s is None else f"at least {result.primary_gap_s:.2f} s (estimated, {date})"
 
 
 def _format_gap(result: ProbeResult) -> str:

@@ -56,7 +56,7 @@ class AddressGuard:
         """
         if not op.started_failover or self.failure:
             return ""
-        return op.find_rejoin_problem(await self._poller.read_standbys())
+        return op.find_rejoin_problem(await self._poller.read_standbys()) or ""
 
     @asynccontextmanager
     async def watch_step(self, step: Step) -> AsyncIterator[None]:
@@ -79,7 +79,7 @@ class AddressGuard:
 
     async def find_detour_problem(self, node: str) -> str:
         """Why the addresses of this load balancer must stay there, after a new test of the standbys (rule 4)."""
-        return explain_missing_detour(await self._poller.read_standbys(), node)
+        return explain_missing_detour(await self._poller.read_standbys(), node) or ""
 
     async def bring_addresses_back(self, number: int, undo: Operation) -> str:
         """Return the addresses to their former holder, after the rollback has been sent (rule 3).
@@ -110,7 +110,7 @@ class AddressGuard:
             return None
         if op.started_failover:
             return MoveWatch(self._poller, joining_node=op.started_failover)
-        own = find_failover_status(self._poller.snapshot(), op.stopped_failover)
+        own = find_failover_status(self._poller.snapshot(), op.stopped_failover or "")
         return MoveWatch(self._poller) if own and own.held_addresses else None
 
     def _holds_again(self, before: FailoverStatus, began_s: float) -> bool:

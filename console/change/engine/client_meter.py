@@ -83,7 +83,7 @@ class _ClientMeter:
     async def read(self) -> ClientImpact:
         snapshot = self._poller.observe()
         traffic = snapshot.availability.requests.traffic
-        self._outage = self._outage or explain_impossible_service(snapshot)
+        self._outage = self._outage or explain_impossible_service(snapshot) or ""
         impact = replace(compare_readings(self._before, read_service(snapshot)), outage=self._outage)
         impact = replace(impact, ended_sessions=tuple(dict.fromkeys(self._run.ended_sessions)))
         impact = self._writes.add_reading(impact, snapshot)

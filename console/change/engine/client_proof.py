@@ -256,7 +256,7 @@ class ClientProof:
         if not (has_failed_before or (host.standby_result and host.standby_result.has_passed)):
             return ""
         tested = find_failover_status(await self._poller.read_standbys(), plan.target)
-        return tested.standby_fault if tested else ""
+        return (tested and tested.standby_fault) or ""
 
 
 async def _contain_plugin_errors(test: Awaitable[ClientResult]) -> ClientResult:

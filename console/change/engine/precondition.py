@@ -141,7 +141,7 @@ class StepGate:
 
 def _starts_looping_service(step: Step, snapshot: Snapshot) -> bool:
     """Whether the step starts a service in a restart loop, which never is stopped as its precondition demands."""
-    node = snapshot.find_node(step.op.started_service)
+    node = snapshot.find_node(step.op.started_service or "")
     return node is not None and node.is_in_restart_loop
 
 

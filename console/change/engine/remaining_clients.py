@@ -24,10 +24,10 @@ def describe_remaining_clients(plan: Plan, snapshot: Snapshot) -> str:
     if server is None:
         return ""
     if plan.effect in WITHDRAWALS:
-        return describe_remaining_requests(server)
+        return describe_remaining_requests(server) or ""
     if plan.effect is Effect.READY and (reduced_share := describe_reduced_share(server)):
         return reduced_share
-    return describe_kept_connections(snapshot, server) if find_returned_server(snapshot, plan) else ""
+    return (describe_kept_connections(snapshot, server) or "") if find_returned_server(snapshot, plan) else ""
 
 
 def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
@@ -40,7 +40,7 @@ def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
         return ""
     server = snapshot.find_app_server(name)
     if server and plan.effect in WITHDRAWALS and any(map(gets_unwanted_requests, server.entries)):
-        return describe_remaining_requests(server).removesuffix(".")
+        return (describe_remaining_requests(server) or "").removesuffix(".")
     if is_served_elsewhere(snapshot) and _is_change_of_pools(plan, snapshot):
         return (
             "clients use a load balancer outside the cluster file, where nothing was changed. "

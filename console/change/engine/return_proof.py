@@ -64,4 +64,4 @@ def _describe_obstacle(server: AppServer | None) -> str:
         return f"{server.name} gets no clients: {request}. Make the agent on {server.name} answer `ready`"
     if disabled:
         return f"{server.name} is ready, but gets no clients while {explain_disabled_entries(disabled)}"
-    return describe_zero_weight(server).removesuffix(".")
+    return (describe_zero_weight(server) or "").removesuffix(".")

@@ -165,7 +165,7 @@ class RunEnder:
         if not result.is_satisfied:
             problem = f"{reason}; the move to the standby has failed: {result.message}"
             return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
-        return await self._finish_detour(done, reason, fault)
+        return await self._finish_detour(done, reason, fault or "")
 
     async def _finish_detour(self, done: int, reason: str, fault: str = "") -> RunResult:
         """Roll back the other steps, and say what clients get on the standby. `fault` is that of the target."""

@@ -96,7 +96,7 @@ class ServiceGuard:
     def describe_server_failure(self) -> str:
         """How the server that this run has returned fails its clients; empty if it does not."""
         server = self.returned_server
-        return server.describe_failure(self._poller.observe()) if server else ""
+        return (server.describe_failure(self._poller.observe()) or "") if server else ""
 
     def note_operation(self, op: Operation) -> None:
         """Note an operation before it is sent, so that all requests to a server that it returns count (rule 8)."""
@@ -116,7 +116,7 @@ class ServiceGuard:
             return ""
         returned = ReturnedServer(name=server.name, before=before)
         await self._wait_for_requests(returned)
-        return returned.describe_failure(self._poller.observe())
+        return returned.describe_failure(self._poller.observe()) or ""
 
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
         """Note each evaluation of a step's proof, so that the requests count from when it has begun to hold."""
@@ -198,7 +198,7 @@ class ServiceGuard:
             return ""
         # A node that returns is needed all the more if others fail.
         if self.returned_server:
-            return self.returned_server.describe_failure(snapshot)
+            return self.returned_server.describe_failure(snapshot) or ""
         is_return = step.undo.interrupts_service or step.op.started_service or step.op.new_admin_state is Admin.READY
         own_nodes = list_service_nodes(snapshot.nodes, self._run.plan.target)
         if is_return and not any(map(ServiceOutcomes.from_snapshot(snapshot).faults.get, own_nodes)):

@@ -46,18 +46,18 @@ class ShutdownWait:
         self._cluster = cluster
         self._sender = sender
 
-    def find_waiting_member(self, node: str) -> Member | None:
+    def find_waiting_member(self, node: str | None) -> Member | None:
         """The secondary that the service of this node runs, if its plan has read that it would wait long."""
         snapshot = self._cluster.poller.observe()
         member = snapshot.find_member_of_service(node) if node else None
-        if member is None or member.state is not MemberState.SECONDARY:
+        if node is None or member is None or member.state is not MemberState.SECONDARY:
             return None
         clients = snapshot.get_inspection(MemberClientsQuestion(node)).answer
         return member if clients and is_worth_shortening(clients.shutdown_wait_s) else None
 
     async def shorten(self, number: int, member: Member) -> None:
         """Shorten the wait before the step `number`, if rules 1 to 3 allow it. Raises LockLost or JournalError."""
-        former_s = await self._read_needless_wait_s(self._run.plan.steps[number - 1].op.stopped_service, member)
+        former_s = await self._read_needless_wait_s(self._run.plan.steps[number - 1].op.stopped_service or "", member)
         if former_s is None or self._run.stopped_by:
             return
         message = (

@@ -73,16 +73,16 @@ def check_private_file(path: Path, info: os.stat_result) -> None:
         raise JournalError(f"Journal {path} has {info.st_nlink} hard links (expected: 1). Delete the others")
 
 
-def detect_network_filesystem(folder: Path) -> str:
-    """Return the type of its network filesystem, where locks and syncs are unreliable; empty for a local folder."""
+def detect_network_filesystem(folder: Path) -> str | None:
+    """Return the type of its network filesystem, where locks and syncs are unreliable; None for a local folder."""
     number = folder.stat().st_dev
     device = f"{os.major(number)}:{os.minor(number)}"
     with suppress(OSError):  # no /proc
         for mount in MOUNTINFO_PATH.read_text("utf-8", "replace").splitlines():
             fields, _, filesystem = mount.partition(" - ")
             if fields.split()[2] == device and filesystem.split()[0] in NETWORK_FILESYSTEMS:
-                return filesystem.split()[0]
-    return ""
+                return filesystem.split()[0] or None
+    return None
 
 
 def reserve_space(folder: Path) -> None:

@@ -136,7 +136,7 @@ def _complete_hold(plan: Plan, snapshot: Snapshot) -> PlannedHold | None:
     fault = find_own_fault(snapshot, plan.target) if plan.effect.takes_out_of_service else plan.hold.fault
     is_downtime = downtime.belongs_to_downtime(snapshot, plan) and not snapshot.unmanaged_balancer
     dns_backends = holds.list_dns_backends(snapshot, plan.target)
-    return replace(plan.hold, fault=fault, is_downtime=is_downtime, dns_backends=dns_backends)
+    return replace(plan.hold, fault=fault or "", is_downtime=is_downtime, dns_backends=dns_backends)
 
 
 def add_commands(plan: Plan, plugins: PluginInstances) -> Plan:
@@ -162,21 +162,21 @@ def find_reversal(plan: Plan, before: Snapshot) -> ReverseAction | None:
     return reversal
 
 
-def suggest_node_of_same_machine(snapshot: Snapshot, action: Action, target: str) -> str:
+def suggest_node_of_same_machine(snapshot: Snapshot, action: Action, target: str) -> str | None:
     """Explain a target that names the right machine, but not the node with the role that the action needs.
 
-    The text is empty if the target is on no known machine, or if each machine has one role.
+    The result is None if the target is on no known machine, or if each machine has one role.
     """
     if not list_shared_machines(snapshot.nodes):
-        return ""
+        return None
     machine = next((m for m in list_machines(snapshot.nodes) if target == m.name or target in m.node_names), None)
     if machine is None:
-        return ""
+        return None
     role = action.target_role
     noun = NOUN_BY_ROLE.get(role, "node")
     names = [node.name for node in machine.nodes if not role or role in node.roles]
     if target in names:
-        return ""
+        return None
     if names:
         choices = join_names((f"'{name}'" for name in names), "or")
         return f"'{target}' is no {noun}; did you mean {choices} on the machine {machine.name}?"

@@ -42,8 +42,8 @@ def predict_operations(snapshot: Snapshot, steps: Iterable[Step]) -> Snapshot:
     return reduce(lambda before, step: step.op.predict_snapshot(before), steps, snapshot)
 
 
-def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
-    """Which of these steps would stop service or writes when it is rolled back, if they work now; empty: none."""
+def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str | None:
+    """Which of these steps would stop service or writes when it is rolled back, if they work now; None: none."""
     before = measure_redundancy(snapshot)
     for step in steps:
         if step.undo is None:
@@ -57,4 +57,4 @@ def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
         if stops:
             return f"to roll back '{step.description}' would stop {' and '.join(stops)}"
         before = after
-    return ""
+    return None

@@ -76,22 +76,22 @@ def describe_quit_effect(run: Run) -> str:
     )
 
 
-def describe_lasting_changes(run: Run) -> str:
-    """What a run leaves if it is stopped during its current step, or was; empty if nothing, or if it completes."""
+def describe_lasting_changes(run: Run) -> str | None:
+    """What a run leaves if it is stopped during its current step, or was; None if nothing, or if it completes."""
     if run.outcome is Outcome.UNKNOWN:
         return f"{run.plan.title}: the result is unknown; press u after the next start"
     rolls_back = any(event.kind is EventKind.UNDOING for event in run.events)
     if run.outcome not in (None, Outcome.PARTIAL) or rolls_back:
-        return ""
+        return None
     sent = [step.op for step in run.plan.steps[: run.step] if not step.op.is_wait]
     if not sent or (run.step == len(run.plan.steps) and sent[-1] is run.plan.steps[-1].op):
-        return ""
+        return None
     state = _predict_state(run.plan, sent)
     return f"{run.plan.target} stays {state} {RESUME_HINT}" if state else f"{run.plan.title}: incomplete {RESUME_HINT}"
 
 
-def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str:
-    """The state of the target after these operations; empty if it is in service or another property was changed."""
+def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str | None:
+    """The state of the target after these operations; None if it is in service or another property was changed."""
     service = ""
     admin = ""
     for op in sent:
@@ -101,7 +101,7 @@ def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str:
             service = ""
         elif op.new_admin_state:
             admin = Effect(op.new_admin_state).resulting_state
-    return service or admin
+    return service or admin or None
 
 
 def _is_in_effect(change: RunState, snapshot: Snapshot) -> bool:

@@ -9,8 +9,8 @@ from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapsh
 MAX_CAUSES = 2
 
 
-def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapshot) -> str:
-    """Return a sentence such as `app3 went down, so this plan is now unsafe.`; empty if it can still be confirmed."""
+def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapshot) -> str | None:
+    """Return a sentence such as `app3 went down, so this plan is now unsafe.`; None if it can still be confirmed."""
     if not shown.is_repeated_by(latest):
         if dict(shown.state_fingerprint).get("Primary") != dict(latest.state_fingerprint).get("Primary"):
             primary = now.replica_set.primary
@@ -22,7 +22,7 @@ def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapsho
     if latest.blocking_checks:
         return f"This plan would now be refused: {latest.blocking_checks[0].describe()}."
     if not (worsening := describe_worsening(shown, latest)):
-        return ""
+        return None
     causes = list(_list_losses(shown, latest, before, now))
     is_routine_no_more = shown.impact.is_routine and latest.impact.needs_name
     if causes and (latest.impact.is_worse_than(shown.impact) or is_routine_no_more):

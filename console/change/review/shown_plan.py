@@ -62,15 +62,15 @@ class ShownPlan:
         return ": ".join(filter(None, (self.error.parameter, self.error.problem))) if self.error else ""
 
     @property
-    def stale_reason(self) -> str:
-        """Why the plan must be made and read again before it can be confirmed; empty if it is current."""
+    def stale_reason(self) -> str | None:
+        """Why the plan must be made and read again before it can be confirmed; None if it is current."""
         if self.error:
             return "The cluster has changed: this plan is no longer possible."
         if difference := explain_difference(self.plan, self.latest, self._planned_on, self.snapshot):
             return difference
         # A stage may wait for hours. Its plan is made again all the time, so it is current without a difference.
         is_expired = not self._is_fixed and time.monotonic() - self._read_s > PLAN_EXPIRY_S
-        return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if is_expired else ""
+        return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if is_expired else None
 
     @property
     def is_outdated(self) -> bool:

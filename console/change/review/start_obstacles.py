@@ -42,7 +42,7 @@ def review_start(
 
 def _check_running_change(plan: Plan, snapshot: Snapshot, state_dir: Path) -> Iterator[Check]:
     """Yield a failed check if another change holds the lease, or the lock on this machine."""
-    if holder := describe_lease_holder(snapshot) or clean(describe_lock_holder(state_dir, plan.cluster)):
+    if holder := describe_lease_holder(snapshot) or clean(describe_lock_holder(state_dir, plan.cluster) or ""):
         yield replace(check_running_change(holder), fix=WAIT_FIX, is_warning_only=False)
 
 

@@ -95,15 +95,15 @@ def follows_downtime_rollback(progress: RunbookProgress, key: str) -> bool:
     return bool(_find_first_stage_of_downtime(progress, key))
 
 
-def _find_first_stage_of_downtime(progress: RunbookProgress, key: str) -> str:
-    """Return the key of the first stage with a rollback in the downtime of this stage; empty if it lies in none."""
+def _find_first_stage_of_downtime(progress: RunbookProgress, key: str) -> str | None:
+    """Return the key of the first stage with a rollback in the downtime of this stage; None if it lies in none."""
     is_in_downtime = False
-    first_key = ""
+    first_key = None
     for reached in progress.reached_stages[: progress.reached_stages.index(key) + 1]:
         position = find_stage_position(progress.runbook, reached)
         if position and position.stage.downtime and position.stage.action:
             is_in_downtime = position.stage.action == "maint"
-            first_key = ""
+            first_key = None
         elif position and position.stage.rollback and is_in_downtime:
             first_key = first_key or reached
     return first_key

@@ -65,21 +65,21 @@ def convert_to_manual_task(task: StageTask, snapshot: Snapshot, progress: Runboo
     return replace(task, stage=manual)
 
 
-def _find_refusal(task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None) -> str:
+def _find_refusal(task: StageTask, snapshot: Snapshot, progress: RunbookProgress | None) -> str | None:
     if progress and progress.was_taken_over and task.stage.copy:
         return "the file is on the machine of the operator who has started the run"
     if progress and any(parameter.type == "command" for parameter in _list_shared_parameters(task, progress)):
         return "the command comes from the run of another operator, and not from your copy of the runbook"
     hosts = (snapshot.get_inspection(question).answer for question in list_host_questions(task, snapshot))
-    return next(filter(None, (run_command.find_refusal(host, task.stage.command_user) for host in hosts if host)), "")
+    return next(filter(None, (run_command.find_refusal(host, task.stage.command_user) for host in hosts if host)), None)
 
 
-def warn_of_shared_values(task: StageTask, snapshot: Snapshot, progress: RunbookProgress) -> str:
-    """Return the warning that a command has texts from another operator's run (rule 3); empty if it has none."""
+def warn_of_shared_values(task: StageTask, snapshot: Snapshot, progress: RunbookProgress) -> str | None:
+    """Return the warning that a command has texts from another operator's run (rule 3); None if it has none."""
     names = [parameter.name for parameter in _list_shared_parameters(task, progress)]
     if progress.was_taken_over and task.target and not find_machine(snapshot.nodes, task.target):
         names.append(TARGET_PARAMETER)
-    return f"This command has the {join_names(names)} from the run of another operator." if names else ""
+    return f"This command has the {join_names(names)} from the run of another operator." if names else None
 
 
 def _list_shared_parameters(task: StageTask, progress: RunbookProgress) -> Iterator[ParameterTable]:
@@ -110,14 +110,14 @@ def list_start_questions(runs: Iterable[RunState]) -> list[CommandStateQuestion]
     return [start.question for run in runs if not run.verified_step_count and (start := decode_start(run))]
 
 
-def warn_of_earlier_start(run: RunState, snapshot: Snapshot) -> str:
-    """Return the warning that an earlier run has, or may have, started the command (rule 4); empty if it has not."""
+def warn_of_earlier_start(run: RunState, snapshot: Snapshot) -> str | None:
+    """Return the warning that an earlier run has, or may have, started the command (rule 4); None if it has not."""
     ending = run.message.removesuffix(".")
     if run.verified_step_count:
         return f"This command has been started before: {ending}."
     start = decode_start(run)
     if run.outcome is Outcome.REFUSED or (start and start.evaluate(snapshot, inf).is_unchanged):
-        return ""
+        return None
     return f"This command may have been started before: {ending}."
 
 

@@ -143,10 +143,10 @@ class RunbookContext(Immutable):
         return RunbookEvent(kind="skipped", task=task, message=answer.reason)
 
 
-def describe_running_runbook(session: RunbookSession) -> str:
-    """Why no other runbook can start: a console shows and answers only one. Empty if none is running."""
+def describe_running_runbook(session: RunbookSession) -> str | None:
+    """Why no other runbook can start: a console shows and answers only one. None if none is running."""
     running = session.running_runbook
-    return f"{running.runbook.table.title} is running in this console. Finish or stop it first" if running else ""
+    return f"{running.runbook.table.title} is running in this console. Finish or stop it first" if running else None
 
 
 def check_no_runbook_is_running(session: RunbookSession) -> None:

@@ -25,11 +25,11 @@ def has_consent(progress: RunbookProgress) -> bool:
     return bool(find_consent_key(progress))
 
 
-def find_consent_key(progress: RunbookProgress) -> str:
-    """The key of the newest question that has got the consent; empty if there is none."""
+def find_consent_key(progress: RunbookProgress) -> str | None:
+    """The key of the newest question that has got the consent; None if there is none."""
     stages = enumerate(progress.runbook.table.stages, 1)
     keys = [str(number) for number, stage in stages if stage.asks_for_downtime]
-    return next((key for key in reversed(keys) if progress.stage_outcomes.get(key) == "done"), "")
+    return next((key for key in reversed(keys) if progress.stage_outcomes.get(key) == "done"), None)
 
 
 def has_reached_return(progress: RunbookProgress) -> bool:
@@ -75,10 +75,10 @@ def list_downtime_facts(snapshot: Snapshot) -> Iterator[str]:
         yield f"version {version} was last seen on {join_names(names)}"
 
 
-def describe_stopped_downtime(snapshot: Snapshot, progress: RunbookProgress) -> str:
-    """What stays when the run stops now, and the way back; empty if it has taken no server out."""
+def describe_stopped_downtime(snapshot: Snapshot, progress: RunbookProgress) -> str | None:
+    """What stays when the run stops now, and the way back; None if it has taken no server out."""
     if not (progress.runbook.has_downtime and progress.action_run_ids):
-        return ""
+        return None
     state = f"Now {_describe_service(snapshot)}"
     if len(list_reachable_servers(snapshot)) < len(list_pooled_servers(snapshot)):
         state += ", and none returns by itself"

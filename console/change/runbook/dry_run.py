@@ -337,7 +337,9 @@ def _predict_with_reboot(
         elif refusal and result.status != "refused":
             yield replace(result, status="refused", message=refusal), after
         elif nodes and task.stage.reboot and result.plan:
-            risks = f"{warn_of_own_reboot(snapshot, nodes)} {describe_unchecked_tests(snapshot, nodes)}".strip()
+            risks = " ".join(
+                filter(None, (warn_of_own_reboot(snapshot, nodes), describe_unchecked_tests(snapshot, nodes)))
+            )
             yield replace(result, reboot_risks=risks), after
         elif risks and task.stage.manual and result.status == "asked":
             yield replace(result, message=f"{risks}\n{result.message}", reboot_risks=risks), after

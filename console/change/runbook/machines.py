@@ -50,8 +50,8 @@ def list_used_nodes(snapshot: Snapshot, name: str) -> tuple[str, ...]:
     return tuple(node.name for node in machine.nodes if find_main_role(snapshot, node.name)) if machine else ()
 
 
-def find_main_role(snapshot: Snapshot, name: str) -> str:
-    """Return the role whose stage stops this node; empty for a spare.
+def find_main_role(snapshot: Snapshot, name: str) -> str | None:
+    """Return the role whose stage stops this node; None for a spare.
 
     A node with several roles has one service, so only one stage may stop it.
     """
@@ -61,7 +61,7 @@ def find_main_role(snapshot: Snapshot, name: str) -> str:
         return "member"
     if server and server.entries:
         return "app"
-    return "balancer" if snapshot.find_balancer(name) else ""
+    return "balancer" if snapshot.find_balancer(name) else None
 
 
 def list_nodes_with_role(snapshot: Snapshot, names: Iterable[str], role: str) -> list[str]:

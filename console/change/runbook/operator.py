@@ -139,11 +139,11 @@ class StageTask(Immutable, kw_only=True):
         except ValueError as error:
             raise RunbookError(f"{self.label}: {error}") from None
 
-    def explain_missing_role(self, snapshot: Snapshot) -> str:
-        """Why the stage has nothing to do on its machine; empty if it has."""
+    def explain_missing_role(self, snapshot: Snapshot) -> str | None:
+        """Why the stage has nothing to do on its machine; None if it has."""
         role = ROLE_BY_SELECTOR.get(self.stage.on)
         if role is None or self.list_action_targets(snapshot):
-            return ""
+            return None
         return f"{self.target} has no {NOUN_BY_ROLE[role]} that this stage can {self.stage.action or 'use'}"
 
     @property

@@ -36,14 +36,14 @@ def list_nodes_to_reboot(
     return sorted({name for machine in machines for name in machine.node_names})
 
 
-def find_reboot_refusal(snapshot: Snapshot, nodes: list[str]) -> str:
-    """Why these nodes must not be rebooted; empty if they may (rule 2)."""
+def find_reboot_refusal(snapshot: Snapshot, nodes: list[str]) -> str | None:
+    """Why these nodes must not be rebooted; None if they may (rule 2)."""
     for report in filter(None, map(snapshot.find_reboot_report, nodes)):
         if (mount := report.data_mount) and mount.is_passed is False:
             return f"{report.node} would lack its data after a reboot: {mount.detail}. On its host, {mount.fix}"
         if (updates := report.updates) and updates.is_passed is False:
             return f"{report.node} would not start after a reboot: {updates.detail}. On its host, {updates.fix}"
-    return ""
+    return None
 
 
 def warn_of_reboot(snapshot: Snapshot, task: StageTask, progress: RunbookProgress) -> str:
@@ -52,14 +52,14 @@ def warn_of_reboot(snapshot: Snapshot, task: StageTask, progress: RunbookProgres
     return f"{warn_of_nodes_in_service(snapshot, task, progress)} {describe_reboot_risks(snapshot, nodes)}".strip()
 
 
-def explain_needless_reboot(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> str:
-    """Why the console does not reboot the target, whatever is due there; empty if it may."""
+def explain_needless_reboot(snapshot: Snapshot, task: StageTask, progress: RunbookProgress | None) -> str | None:
+    """Why the console does not reboot the target, whatever is due there; None if it may."""
     if task.fill_placeholders(task.stage.reboot) == "never":
         return "no reboot was asked for"
     if is_lab(snapshot):
         return "the nodes of a lab cannot be rebooted"
     rebooted = check_condition(HOST_REBOOTED_CONDITION, snapshot, task, progress)
-    return f"{rebooted.name}: {rebooted.actual}" if rebooted.ok else ""
+    return f"{rebooted.name}: {rebooted.actual}" if rebooted.ok else None
 
 
 def make_reboot_question(snapshot: Snapshot, task: StageTask) -> RebootNeedQuestion | None:
@@ -68,10 +68,10 @@ def make_reboot_question(snapshot: Snapshot, task: StageTask) -> RebootNeedQuest
     return RebootNeedQuestion(task.list_action_targets(snapshot)[0]) if is_automatic else None
 
 
-def explain_reboot(snapshot: Snapshot, task: StageTask) -> str:
-    """Why an automatic reboot takes place (rule 4); empty for other stages, and for one that was asked for."""
+def explain_reboot(snapshot: Snapshot, task: StageTask) -> str | None:
+    """Why an automatic reboot takes place (rule 4); None for other stages, and for one that was asked for."""
     if (question := make_reboot_question(snapshot, task)) is None:
-        return ""
+        return None
     inspection = snapshot.get_inspection(question)
     result = inspection.answer
     if result and result.is_passed is False:
@@ -79,11 +79,11 @@ def explain_reboot(snapshot: Snapshot, task: StageTask) -> str:
     return f"a reboot may be due: {result.detail if result else inspection.problem}"
 
 
-def warn_of_own_reboot(snapshot: Snapshot, nodes: list[str]) -> str:
-    """Why a person must confirm the reboot of the machine with these nodes; empty if nobody must (rule 4)."""
+def warn_of_own_reboot(snapshot: Snapshot, nodes: list[str]) -> str | None:
+    """Why a person must confirm the reboot of the machine with these nodes; None if nobody must (rule 4)."""
     names = [*list_nodes_in_service(snapshot, nodes[0]), *list_possible_nodes_in_service(snapshot, nodes[0])]
     interruption = f"The reboot may interrupt {format_limited_names(names)}." if names else ""
-    return f"{interruption} {_describe_faults(_list_tests(snapshot, nodes))}".strip()
+    return f"{interruption} {_describe_faults(_list_tests(snapshot, nodes))}".strip() or None
 
 
 def _list_tests(snapshot: Snapshot, nodes: list[str]) -> list[ReadinessTest]:

@@ -118,8 +118,8 @@ def list_newest_changes(progress: RunbookProgress, records: Sequence[Record]) ->
 
 def explain_reverted_change(
     plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float, *, needs_data: bool = False
-) -> str:
-    """Why the lasting effect of a completed plan is gone, on data read within `since_s`; empty if it is not.
+) -> str | None:
+    """Why the lasting effect of a completed plan is gone, on data read within `since_s`; None if it is not.
 
     What cannot be read has not been reverted. With `needs_data`, neither has a stop while a reboot is unknown.
     """
@@ -136,14 +136,14 @@ def explain_reverted_change(
     unread = [balancer.name for balancer in snapshot.balancers if balancer.health is not Health.UP]
     proof = drop_balancers(_make_lasting_proof(plan, progress, snapshot), unread, substitute=None)
     result = proof.evaluate(snapshot, since_s) if proof else None
-    return "" if result is None or result.is_satisfied or result.is_data_missing else result.message
+    return None if result is None or result.is_satisfied or result.is_data_missing else result.message or None
 
 
-def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float) -> str:
-    """Return why the effect of a plan that was not reverted cannot be confirmed either; empty if it can."""
+def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float) -> str | None:
+    """Return why the effect of a plan that was not reverted cannot be confirmed either; None if it can."""
     proof = _make_lasting_proof(plan, progress, snapshot)
     result = proof.evaluate(snapshot, since_s) if proof else None
-    return "" if result is None or result.is_satisfied else result.message
+    return None if result is None or result.is_satisfied else result.message or None
 
 
 def _make_lasting_proof(plan: Plan, progress: RunbookProgress, snapshot: Snapshot) -> Proof | None:

@@ -582,8 +582,8 @@ class StageRunner:
         if task.stage.reboot and (
             nodes := list_nodes_to_reboot(self._progress.runbook, snapshot, task, self._progress)
         ):
-            return warn_of_own_reboot(snapshot, nodes)
-        return warn_of_shared_values(task, snapshot, self._progress)
+            return warn_of_own_reboot(snapshot, nodes) or ""
+        return warn_of_shared_values(task, snapshot, self._progress) or ""
 
     def _list_begun_commands(self, task: StageTask, target: str = "") -> list[RunState]:
         """The newest run of this stage for the target, or for each, if it has sent a command. Raises JournalError."""

@@ -221,7 +221,7 @@ class Action(Immutable, kw_only=True):
     """Whether it repairs a set that takes no writes. It may run without the lease, which such a set cannot store."""
     check_resume: Callable[[Snapshot, Plan], tuple[Check, ...]] | None = None
     """Returns the checks before an interrupted plan is resumed; None if those of a new plan apply."""
-    suggest_after_failure: Callable[[Snapshot, Plan], str] = lambda snapshot, plan: ""
+    suggest_after_failure: Callable[[Snapshot, Plan], str | None] = lambda snapshot, plan: None
     """A sentence that offers this action as a repair after a run of that plan has failed; empty if it is none."""
 
     def needs_lease(self, plan: Plan, snapshot: Snapshot) -> bool:

@@ -50,42 +50,42 @@ class Operation:
         """The snapshot afterwards, without effects that end by themselves."""
 
     @property
-    def started_service(self) -> str:
+    def started_service(self) -> str | None:
         """The node whose service it starts, if any."""
-        return ""
+        return None
 
     @property
-    def watched_service(self) -> str:
+    def watched_service(self) -> str | None:
         """The node whose service must keep running after it, if any."""
         return self.started_service
 
     @property
-    def stopped_service(self) -> str:
+    def stopped_service(self) -> str | None:
         """The node whose service it stops, if any."""
-        return ""
+        return None
 
     @property
-    def tested_stop(self) -> str:
+    def tested_stop(self) -> str | None:
         """The node whose service must be the right one, and must be able to start again, if any."""
         return self.stopped_service
 
     @property
-    def reloaded_service(self) -> str:
+    def reloaded_service(self) -> str | None:
         """The node whose service it reloads, if any."""
-        return ""
+        return None
 
     @property
-    def started_failover(self) -> str:
+    def started_failover(self) -> str | None:
         """The node that it allows to take virtual addresses again, if any."""
-        return ""
+        return None
 
     @property
-    def stopped_failover(self) -> str:
+    def stopped_failover(self) -> str | None:
         """The node that it makes give up its virtual addresses, if any."""
-        return ""
+        return None
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         """The node on whose machine it runs commands, if any."""
         return self.started_service or self.stopped_service or self.reloaded_service
 
@@ -122,9 +122,9 @@ class Operation:
         """The masked difference that it makes to a file. It is only shown, and never stored."""
         return ()
 
-    def find_rejoin_problem(self, snapshot: Snapshot) -> str:
-        """Why the node in `started_failover` must not get clients now; empty if it may."""
-        return ""
+    def find_rejoin_problem(self, snapshot: Snapshot) -> str | None:
+        """Why the node in `started_failover` must not get clients now; None if it may."""
+        return None
 
     def list_cluster_references(self) -> tuple[object, ...]:
         """Return the values that a console must see in the cluster itself before it takes over a run with it."""

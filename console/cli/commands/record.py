@@ -132,7 +132,7 @@ async def _check_lease_access(monitor: Monitor) -> None:
 
 
 async def _log_problems(recorder: Recorder, reloader: FileReloader) -> None:
-    logged = ""
+    logged = None
     logged_for_file = ""
     while True:
         await asyncio.sleep(PROBLEM_CHECK_INTERVAL_S)

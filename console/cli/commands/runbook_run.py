@@ -62,8 +62,8 @@ class GivenAnswers(Immutable, kw_only=True):
     accepts_all: bool = False
     """Whether, as in a rehearsal, every plan is confirmed, every question gets a yes, and manual tasks are done."""
 
-    def find_unconfirmed_risk(self, question: StageQuestion) -> str:
-        """Why these options do not confirm the plan of a stage, and which one would; empty if they do.
+    def find_unconfirmed_risk(self, question: StageQuestion) -> str | None:
+        """Why these options do not confirm the plan of a stage, and which one would; None if they do.
 
         `--confirm` is given before any plan exists, so it cannot accept a loss of data, overrule a colleague, or
         run a command for a node that has clients.
@@ -71,7 +71,7 @@ class GivenAnswers(Immutable, kw_only=True):
         task = question.task
         plan = question.required_confirmation.plan
         if self.accepts_all or {task.stage.name, task.label} & set(self.accepted_stages):
-            return ""
+            return None
         if not self.confirms_plans:
             return f"this plan is not confirmed. Give --confirm {shlex.quote(plan.cluster)}"
         option = f"--accept {shlex.quote(task.label)}"
@@ -87,7 +87,7 @@ class GivenAnswers(Immutable, kw_only=True):
             return f"this plan {plan.risk_description}. To accept that, resume the run with `{option}`"
         if question.cooldown_warning and not self.skips_cooldown:
             return f"{question.cooldown_warning} Wait, or check the set and resume the run with --again"
-        return ""
+        return None
 
 
 class TerminalOperator:

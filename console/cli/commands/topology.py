@@ -63,7 +63,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
                 "balancers": _describe_pools(server),
                 "database": server.database_health and str(server.database_health),
                 "database_problems": [finding.message for finding in list_access_findings(snapshot, server.name)],
-                "differs": describe_server_state_mismatch(snapshot, server),
+                "differs": describe_server_state_mismatch(snapshot, server) or "",
             }
             for server in sort_by_domain(snapshot.app_servers)
         ],
@@ -77,7 +77,7 @@ def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
                 "votes": member.votes,
                 "sync_source": get_sync_source_name(snapshot, member) or None,
                 "takes_writes": replica_set.primary is member,
-                "differs": describe_member_state_mismatch(snapshot, member),
+                "differs": describe_member_state_mismatch(snapshot, member) or "",
             }
             for member in sort_by_domain(replica_set.members)
         ],

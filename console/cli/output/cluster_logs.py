@@ -109,7 +109,9 @@ class ClusterLogPrinter:
 
     def _print_notes(self, dropped_counts: Mapping[str, int]) -> None:
         rows = cluster_logs.present_missing(self.reader, dropped_counts, datetime.now(UTC))
-        notes = [*map(tables.format_row, rows), cluster_logs.describe_awaited(self.reader)]
+        notes = [*map(tables.format_row, rows)]
+        if awaited := cluster_logs.describe_awaited(self.reader):
+            notes.append(awaited)
         for note in notes:
             if note and note not in self._printed_notes:
                 echo(clean(note, MAX_LINE_LENGTH), err=True)

@@ -116,11 +116,11 @@ def _describe_result(entry: HistoryEntry) -> str:
     return describe_outcome(entry.change.outcome) if entry.change and _get_obstacle(entry) else entry.result
 
 
-def _get_obstacle(entry: HistoryEntry) -> str:
+def _get_obstacle(entry: HistoryEntry) -> str | None:
     """Why a change was refused, or a record is corrupt; that is too long for a column."""
     change = entry.change
     is_rejected = change and not change.has_begun and change.outcome in (Outcome.REFUSED, Outcome.CORRUPT)
-    return change.message if change and is_rejected else ""
+    return change.message or None if change and is_rejected else None
 
 
 def _list_details(entry: HistoryEntry, with_events: bool) -> Iterator[Row]:

@@ -66,10 +66,10 @@ def _list_spellings(path: Path) -> Iterator[str]:
         yield from (name, quote(name), quote(name, safe=""))
 
 
-def _read_public_certificate(path: Path) -> str:
+def _read_public_certificate(path: Path) -> str | None:
     """Return the text of a file with a certificate and no private key, or else nothing: everybody can read the copy."""
     with suppress(OSError, ValueError):
         text = read_limited(path, MAX_FILE_BYTES).decode()
         if CERTIFICATE_MARK in text and "PRIVATE KEY" not in text:
             return text
-    return ""
+    return None

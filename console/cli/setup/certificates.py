@@ -81,21 +81,25 @@ class CertificateTester:
         problem = ""
         for name in names:
             for ca_file, context in self._contexts.items():
-                if not (problem := await self._verify(address, port, name, context, proxy)):
+                rejection = await self._verify(address, port, name, context, proxy)
+                if rejection is None:
                     settings = {"host": "" if name == address else name, "ca_file": ca_file}
                     return CertificateResult({key: value for key, value in settings.items() if value})
+                problem = rejection
         return CertificateResult({}, format_fingerprint(certificate), problem)
 
-    async def _verify(self, address: str, port: int, name: str, context: ssl.SSLContext, proxy: ProxyProtocol) -> str:
-        """Why the certificate is rejected; empty: it is valid. Raises OSError."""
+    async def _verify(
+        self, address: str, port: int, name: str, context: ssl.SSLContext, proxy: ProxyProtocol
+    ) -> str | None:
+        """Why the certificate is rejected; None: it is valid. Raises OSError."""
         try:
             _, writer = await open_proxied_connection(
                 address, port, proxy, tunnel=self._tunnel, ssl=context, server_hostname=name
             )
         except ssl.SSLCertVerificationError as error:
-            return error.verify_message.removesuffix(".")
+            return error.verify_message.removesuffix(".") or None
         writer.transport.abort()
-        return ""
+        return None
 
 
 def _list_names(certificate: bytes) -> list[str]:

@@ -250,10 +250,10 @@ def _is_pending(snapshot: Snapshot) -> bool:
     return any(probe.traffic.failed or probe.sent_requests < needed for probe in probes)
 
 
-def explain_impossible_service(snapshot: Snapshot) -> str:
-    """Why the states of the nodes alone show that no request can succeed; empty if they do not."""
+def explain_impossible_service(snapshot: Snapshot) -> str | None:
+    """Why the states of the nodes alone show that no request can succeed; None if they do not."""
     answers = (*_judge_states(snapshot), *_judge_addresses(snapshot))
-    return next((answer.evidence for answer in answers if answer.result is SuccessState.NO), "")
+    return next((answer.evidence for answer in answers if answer.result is SuccessState.NO), None)
 
 
 def _judge_states(snapshot: Snapshot) -> Iterator[Availability]:

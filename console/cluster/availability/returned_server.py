@@ -100,21 +100,21 @@ class ReturnedServer(Immutable, kw_only=True):
         peers = self._count(self._list_peers(snapshot, entries))
         return bool(own.failed and peers.failed) and not any(list_worse_outcomes(peers, own))
 
-    def describe_failure(self, snapshot: Snapshot) -> str:
-        """Why clients would be served better without it; empty if they would not."""
+    def describe_failure(self, snapshot: Snapshot) -> str | None:
+        """Why clients would be served better without it; None if they would not."""
         entries = self._list_entries(snapshot)
         backends = {(entry.balancer, entry.backend) for entry in entries}
         peers = self._list_peers(snapshot, entries)
         own = self._count(entries)
         is_replaceable = backends == {(peer.balancer, peer.backend) for peer in peers}
         if not peers or not (is_replaceable or (own.failed and not own.served)):
-            return ""
+            return None
         outcomes = ServiceOutcomes.from_snapshot(snapshot)
         if all(entry.errors is None for entry in entries):
-            return "; ".join(list_regressions(ServiceOutcomes.from_snapshot(self.before), outcomes, ["writes"]))
+            return "; ".join(list_regressions(ServiceOutcomes.from_snapshot(self.before), outcomes, ["writes"])) or None
         usual = self._count(peers)
         if not usual.served and (usual.failed or any(peer.fault for peer in peers)):
-            return ""
+            return None
         symptom = next(list_worse_outcomes(usual, own), None)
         if own.turned_away and not usual.turned_away:  # however long it has served before
             symptom = Symptom.ERRORS
@@ -124,7 +124,7 @@ class ReturnedServer(Immutable, kw_only=True):
         if symptom is Symptom.ERRORS:
             return f"{self.name} has failed {own.failed} of its {own.answered} requests"
         # A few retries or open requests are normal, so the usual rules for symptoms must confirm them.
-        return outcomes.faults.get(self.name, "") if symptom or self._may_hang(snapshot, entries) else ""
+        return outcomes.faults.get(self.name) if symptom or self._may_hang(snapshot, entries) else None
 
     def _may_hang(self, snapshot: Snapshot, entries: list[PoolMember]) -> bool:
         """Whether some of its requests are still open, and hardly any of its peers' are."""

@@ -162,7 +162,7 @@ def _find_failures(snapshot: Snapshot) -> Iterator[Availability]:
     if primary and primary.backup_lock:
         yield Availability(result=SuccessState.NO, evidence=f"{primary.name} is locked for a backup")
     if measure_quorum(replica_set).can_acknowledge_writes is False:
-        yield Availability(result=SuccessState.NO, evidence=explain_unmet_concern(replica_set))
+        yield Availability(result=SuccessState.NO, evidence=explain_unmet_concern(replica_set) or "")
     if hung := describe_hung_storage(replica_set):
         yield Availability(result=SuccessState.NO, evidence=hung)
     if wait_s := measure_majority_stall_s(replica_set):

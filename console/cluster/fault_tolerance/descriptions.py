@@ -26,10 +26,10 @@ def describe_servers(after: Redundancy) -> str:
     return f"{left} {verb} in service{where}; {reserve}"
 
 
-def describe_overload(peak: PeakLoad) -> str:
-    """Return the clause that says that the peak does not fit, or an empty text if it fits."""
+def describe_overload(peak: PeakLoad) -> str | None:
+    """Return the clause that says that the peak does not fit, or None if it fits."""
     if not peak.is_overloaded:
-        return ""
+        return None
     return f"the peak of {pluralize(peak.sessions or 0, 'session')} does not fit, so requests would wait or fail"
 
 

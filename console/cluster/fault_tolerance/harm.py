@@ -30,12 +30,12 @@ from console.cluster.site_model.worlds import (
 ROUNDING = 1e-9
 
 
-def describe_harm(before: Site, after: Site, restarted: Set[str]) -> str:
-    """The simplest harmful world and what clients lose in it, as a clause; empty if there is none.
+def describe_harm(before: Site, after: Site, restarted: Set[str]) -> str | None:
+    """The simplest harmful world and what clients lose in it, as a clause; None if there is none.
 
     The requests and the writes do not depend on the same nodes, so each has worlds of its own.
     """
-    harm = ""
+    harm = None
     if changes_members(before, after):
         harm = _describe_harm_to_writes(before, after, restarted)
     if not harm and changes_request_path(before, after):
@@ -45,7 +45,7 @@ def describe_harm(before: Site, after: Site, restarted: Set[str]) -> str:
     return harm
 
 
-def _describe_harm_to_writes(before: Site, after: Site, restarted: Set[str]) -> str:
+def _describe_harm_to_writes(before: Site, after: Site, restarted: Set[str]) -> str | None:
     recovering = [name for name, reading in before.members.items() if name in restarted and reading.is_waiting]
     comparison = _Comparison(
         readings=before.members,
@@ -58,10 +58,10 @@ def _describe_harm_to_writes(before: Site, after: Site, restarted: Set[str]) -> 
         world, later_world = comparison.make_worlds(doubts, surprises)
         if writes := after.serve(later_world).stopped_writes - before.serve(world).stopped_writes:
             return comparison.add_conditions(f"{max(writes)} fail with this change, but not without it", world)
-    return ""
+    return None
 
 
-def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -> str:
+def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -> str | None:
     readings = {**before.servers, **before.balancers, FAILED_CHECKS: Reading((State.DOWN,))}
     waits = any(readings[name].is_waiting for name in restarted if name in readings)
     waiting = [name for name, reading in readings.items() if reading.is_waiting] if waits else []
@@ -84,7 +84,7 @@ def _describe_harm_to_requests(before: Site, after: Site, restarted: Set[str]) -
         world, later_world = comparison.make_worlds(doubts, surprises)
         if loss := _describe_lost_requests(before.serve(world, backends), after.serve(later_world, backends)):
             return comparison.add_conditions(loss, world)
-    return ""
+    return None
 
 
 def _find_affected_backends(before: Site, after: Site, changed: Set[str]) -> set[str]:
@@ -112,13 +112,13 @@ def _list_backends_of(servers: Collection[str], sites: Sequence[Site]) -> set[st
     return set().union(*distinct)
 
 
-def _describe_lost_reserve(before: Site, after: Site) -> str:
-    """Return a clause about the backends that lose their last working server, or an empty text.
+def _describe_lost_reserve(before: Site, after: Site) -> str | None:
+    """Return a clause about the backends that lose their last working server, or None.
 
     A server that works out of service is the quickest way back for a backend that has no other.
     """
     lost = _list_backends_with_working_server(before) - _list_backends_with_working_server(after)
-    return f"no working server is left that could return to {join_names(lost)}" if lost else ""
+    return f"no working server is left that could return to {join_names(lost)}" if lost else None
 
 
 def _list_backends_with_working_server(site: Site) -> set[str]:
@@ -180,8 +180,8 @@ def _list_request_doubts(site: Site, targets: Set[str], *, is_lasting: bool) -> 
             yield Doubt((name,), (State.WORKS, State.FAILING))
 
 
-def _describe_lost_requests(before: Service, after: Service) -> str:
-    """Return a clause about the requests that clients lose, or an empty text if they get no less.
+def _describe_lost_requests(before: Service, after: Service) -> str | None:
+    """Return a clause about the requests that clients lose, or None if they get no less.
 
     Another load balancer may give the same backend another name.
     """
@@ -189,7 +189,7 @@ def _describe_lost_requests(before: Service, after: Service) -> str:
     missing_ratio = 0.0 if before.fronts == after.fronts or after.closed_addresses else 1.0
     worse = {name for name, was in before.success_ratios.items() if ratios.get(name, missing_ratio) < was - ROUNDING}
     if not worse:
-        return ""
+        return None
     if after.closed_addresses - before.closed_addresses:
         return "this change leaves the clients no working load balancer"
     pools = [pool for pool in after.pools if pool.backend in worse]

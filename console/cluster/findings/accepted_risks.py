@@ -33,15 +33,15 @@ ACCEPTABLE_RANKS = (
 )
 
 
-def find_code_problem(code: str) -> str:
-    """Why a risk with this code cannot be accepted; empty if it can."""
+def find_code_problem(code: str) -> str | None:
+    """Why a risk with this code cannot be accepted; None if it can."""
     if code not in FINDING_TYPES:
         suggestion = format_name_suggestion(code, FINDING_TYPES)
         return f"no finding has the code '{code}'; {suggestion}`readiness` and `check` print the codes in brackets"
     rank = FINDING_TYPES[code].rank_by_severity.get(Severity.WARNING, 0)
     if code == UNKNOWN_SUBJECT_CODE or not any(rank in ranks for ranks in ACCEPTABLE_RANKS):
         return f"'{code}' cannot be accepted, because it is no warning about a later event; delete this table"
-    return ""
+    return None
 
 
 def name_only_fault(risk: AcceptedRisk, findings: Sequence[Finding], snapshot: Snapshot) -> AcceptedRisk:

@@ -267,7 +267,7 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
                 title = f"{server.name} is flagged ({states})"
                 text = f"{title}: it fails the load balancer's health check on purpose."
             if not any(map(gets_unwanted_requests, entries)):  # server-still-used reports these
-                text = f"{text} {describe_remaining_requests(server)}".rstrip()
+                text = " ".join(filter(None, (text, describe_remaining_requests(server))))
             if hold := snapshot.find_hold(server.name):
                 text += f" It was {hold.describe(snapshot.at)}."
             if disabled := server.entries_disabled_by_balancer:
@@ -303,7 +303,7 @@ def detect_unwanted_requests(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         if any(map(gets_unwanted_requests, server.entries)):
             command = f"maint {server.name}" if would_maint_move_clients(server) else ""
-            yield make_warning(server.name, describe_remaining_requests(server), command)
+            yield make_warning(server.name, describe_remaining_requests(server) or "", command)
 
 
 @register_diagnosis(

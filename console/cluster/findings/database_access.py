@@ -84,7 +84,7 @@ def list_access_findings(snapshot: Snapshot, server: str) -> list[Finding]:
 
 
 def _report(
-    faults: Iterable[tuple[str, str]], template: str, severity: Severity = Severity.WARNING
+    faults: Iterable[tuple[str, str | None]], template: str, severity: Severity = Severity.WARNING
 ) -> Iterator[Finding]:
     """One finding for all servers with the same fault."""
     for fault, servers in group_by_fault(faults).items():

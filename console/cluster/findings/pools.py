@@ -342,7 +342,7 @@ def _advise_on_saved_state(
     A running state counts as chosen only if all load balancers have it.
     """
     if not entry.needs_saving:
-        return f"and cannot be saved: {saved.explain_refusal(entry.admin)}.", ""
+        return f"and cannot be saved: {saved.explain_refusal(entry.admin) or ''}.", ""
     admin = find_decided_state(snapshot, server) if find_differing_values(server, "admin") else entry.admin
     if admin is None:
         return "which the next reload loads.", ""

@@ -402,12 +402,12 @@ def detect_failing_http_probe(snapshot: Snapshot) -> Iterator[Finding]:
             yield replace(finding, nodes=(holder,) if holder else ())
 
 
-def _find_answering_holder(probe: Probe, snapshot: Snapshot) -> str:
-    """The load balancer that has sent the errors at an address of the site; empty if several may have."""
+def _find_answering_holder(probe: Probe, snapshot: Snapshot) -> str | None:
+    """The load balancer that has sent the errors at an address of the site; None if several may have."""
     if probe.balancer or probe.failure is not ProbeFailure.ERROR:
-        return ""
+        return None
     active = [b for b in snapshot.managed_balancers if not is_standby(snapshot, b)]
-    return active[0].name if len(active) == 1 and _may_send_own_errors(active[0], snapshot) else ""
+    return active[0].name if len(active) == 1 and _may_send_own_errors(active[0], snapshot) else None
 
 
 def _may_send_own_errors(balancer: Balancer, snapshot: Snapshot) -> bool:

@@ -131,8 +131,8 @@ def _suggest_ready_or_start(servers: list[AppServer], snapshot: Snapshot) -> Nex
     return suggest_starting_any_node(snapshot, (server.name for server in servers if server.health is not Health.UP))
 
 
-def find_working_balancer(subject: str, snapshot: Snapshot) -> str:
-    """Another load balancer through which the servers of a backend (`lb1/app`) work; empty if there is none."""
+def find_working_balancer(subject: str, snapshot: Snapshot) -> str | None:
+    """Another load balancer through which the servers of a backend (`lb1/app`) work; None if there is none."""
     name, _, backend_name = subject.partition("/")
     own = snapshot.find_balancer(name)
     do_checks_fail = own and not any(e.serving for _, e in group_by_backend(snapshot).get((name, backend_name), ()))
@@ -150,7 +150,7 @@ def find_working_balancer(subject: str, snapshot: Snapshot) -> str:
         )
         if backend and is_working and count_serving_by_backend(snapshot).get((other.name, backend_name)):
             return other.name
-    return ""
+    return None
 
 
 def does_probe_allow_blame(suspect: Balancer, other: Balancer, snapshot: Snapshot) -> bool:

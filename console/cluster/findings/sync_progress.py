@@ -45,24 +45,24 @@ def describe_sync(replica_set: ReplicaSet, member: Member) -> str:
     return f"{text}; {_describe_failed_attempts(progress)}" if progress.failed_attempts else text
 
 
-def explain_standstill(replica_set: ReplicaSet, member: Member) -> str:
-    """Return why the initial sync of a member does not advance; empty if it does.
+def explain_standstill(replica_set: ReplicaSet, member: Member) -> str | None:
+    """Return why the initial sync of a member does not advance; None if it does.
 
     Only the collections cannot do without the source.
     """
     progress = member.progress
     if progress is None:
-        return ""
+        return None
     is_overdue = progress.still_s > compute_standstill_limit_s(progress.phase, progress.bytes_per_s)
     if not is_overdue and progress.phase is not SyncPhase.DATA:
-        return ""
+        return None
     source = next((m for m in replica_set.members if m.address == member.sync_source), None)
     if source and (progress.is_source_unreachable or _is_seen_down_by(source, member)):
         if source.health is Health.DOWN:
             return f"its source {source.name} is down. It continues after `start {source.name}`"
         return f"it cannot reach its source {source.name}. It continues when {source.name} answers it again"
     if not is_overdue:
-        return ""
+        return None
     reason = f"nothing has arrived from {source.name}" if source else "it has had no member to copy from"
     if progress.phase is not SyncPhase.DATA:
         reason = f"no progress in {PHASE_LABELS[progress.phase]}"

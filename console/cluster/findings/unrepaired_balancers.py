@@ -18,20 +18,20 @@ TEST_FAULT = "test request"
 """The fault of a load balancer that has failed its test request. It is stored in holds, like those of servers."""
 
 
-def find_unrepaired_fault(snapshot: Snapshot, name: str) -> str:
-    """What this load balancer failed before its hold; empty if nothing, or if it has been seen to work since."""
+def find_unrepaired_fault(snapshot: Snapshot, name: str) -> str | None:
+    """What this load balancer failed before its hold; None if nothing, or if it has been seen to work since."""
     balancer = snapshot.find_balancer(name)
     hold = snapshot.find_hold(name)
     if balancer is None or balancer.failover is None or hold is None:
-        return ""
+        return None
     is_repaired = balancer.health is Health.UP and _passes_again(snapshot, balancer.failover, hold.fault)
-    return "" if is_repaired else hold.fault
+    return None if is_repaired else hold.fault or None
 
 
-def describe_missing_evidence(snapshot: Snapshot, name: str) -> str:
-    """Return a clause that says what an unrepaired load balancer has failed; empty for any other."""
+def describe_missing_evidence(snapshot: Snapshot, name: str) -> str | None:
+    """Return a clause that says what an unrepaired load balancer has failed; None for any other."""
     fault = find_unrepaired_fault(snapshot, name)
-    return fault and f"{name} failed its {fault}, and has not been seen to work since"
+    return f"{name} failed its {fault}, and has not been seen to work since" if fault else None
 
 
 def _passes_again(snapshot: Snapshot, host: FailoverStatus, fault: str) -> bool:

@@ -23,10 +23,10 @@ MAX_TRIAL_TIME = timedelta(seconds=20)
 """The time in service without a finding after which a server works, even if no client has asked it."""
 
 
-def find_server_fault(snapshot: Snapshot, name: str) -> str:
-    """What this server fails by itself, or failed before its hold; empty if nothing."""
+def find_server_fault(snapshot: Snapshot, name: str) -> str | None:
+    """What this server fails by itself, or failed before its hold; None if nothing."""
     hold = snapshot.find_hold(name)
-    return dict(_list_own_faults(snapshot.findings, snapshot)).get(name) or (hold.fault if hold else "")
+    return dict(_list_own_faults(snapshot.findings, snapshot)).get(name) or (hold.fault or None if hold else None)
 
 
 @register_diagnosis(

@@ -261,16 +261,16 @@ def _list_configuration_problems(shared: VirtualAddress) -> Iterator[str]:
         yield f"{join_names(names)} {verb} it if the load balancer stops, because {cause}"
 
 
-def _explain_missing_move(router: VirtualRouter, others: list[VirtualRouter]) -> str:
-    """Why the address stays although all checks of its holder fail; empty if it moves, or if that is unknown."""
+def _explain_missing_move(router: VirtualRouter, others: list[VirtualRouter]) -> str | None:
+    """Why the address stays although all checks of its holder fail; None if it moves, or if that is unknown."""
     if not router.check_weights:
         return (
             "with `reverse`, a failed check raises the priority" if router.has_reversed_check else "no check tracks it"
         )
     if router.withdraws_after_failure or not others:
-        return ""
+        return None
     rivals = [other.highest_priority for other in others if other.preempts]
     if not rivals:
         return "a check with a weight has no effect with nopreempt"
     lowest = router.lowest_priority
-    return f"its priority falls only to {lowest}, not below {max(rivals)}" if lowest >= max(rivals) else ""
+    return f"its priority falls only to {lowest}, not below {max(rivals)}" if lowest >= max(rivals) else None

@@ -20,14 +20,14 @@ def can_take_role(layout: Layout, machine: str, role: str) -> bool:
     return layout.has_shared_machines and bool(roles) and role not in roles
 
 
-def _find_machine(layout: Layout, typed: str, names: list[str]) -> str:
-    """The machine with this name, or with all of several nodes that have this address; empty if there is none."""
+def _find_machine(layout: Layout, typed: str, names: list[str]) -> str | None:
+    """The machine with this name, or with all of several nodes that have this address; None if there is none."""
     machines = {node.name: node.machine for node in layout.nodes if node.machine}
     if len(names) > 1:
         of_names = {machines.get(name, "") for name in names}
-        return of_names.pop() if len(of_names) == 1 else ""
+        return of_names.pop() if len(of_names) == 1 else None
     host = normalize_host(names[0] if names else typed)
-    return next((machine for machine in machines.values() if normalize_host(machine) == host), "")
+    return next((machine for machine in machines.values() if normalize_host(machine) == host), None)
 
 
 def _list_by_name(layout: Layout, typed: str, new_role: str) -> list[str]:

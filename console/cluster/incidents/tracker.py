@@ -68,9 +68,9 @@ class IncidentTracker:
         return tuple(sorted(self._reported.values(), key=lambda incident: incident.started_at, reverse=True))
 
     @property
-    def monitoring_gap_reason(self) -> str:
-        """Why the cluster is not observed at present; empty if it is."""
-        return self._observation.obstacle
+    def monitoring_gap_reason(self) -> str | None:
+        """Why the cluster is not observed at present; None if it is."""
+        return self._observation.obstacle or None
 
     def update(
         self, snapshot: Snapshot, activity: Activity | None = None, events: Sequence[TimelineEntry] | None = None

@@ -105,18 +105,18 @@ def predict_failure(
     return FailurePrediction(name=name, kind=kind, nodes=tuple(nodes), takeovers=takeovers)
 
 
-def _describe_unidentified_machine(snapshot: Snapshot, lost: Set[str]) -> str:
-    """Why a further node may be lost with these; empty if none can (rules 4 and 5)."""
+def _describe_unidentified_machine(snapshot: Snapshot, lost: Set[str]) -> str | None:
+    """Why a further node may be lost with these; None if none can (rules 4 and 5)."""
     unreached = _find_unreached_nodes(snapshot)
     if unreached & lost and unreached - lost:
         return f"{join_names(unreached - lost)} may be on the same machine"
     if not list_shared_machines(snapshot.nodes):
-        return ""
+        return None
     unidentified = {*unreached, *_list_unlisted_nodes(snapshot)}
     if len(lost) == 1 and lost <= unidentified:
         return "its machine is not identified, and may have further roles"
     others = _find_unplaced_working_nodes(snapshot, unidentified - lost)
-    return f"{join_names(others)} may be on the same machine" if others else ""
+    return f"{join_names(others)} may be on the same machine" if others else None
 
 
 @cache_by_identity

@@ -59,10 +59,10 @@ def predict_takeovers(snapshot: Snapshot, lost: Set[str]) -> Iterator[Takeover]:
     yield from (replace(takeover, service="writes") for takeover in _predict_writes(site, lost, services))
 
 
-def describe_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> str:
-    """Which servers would lose the database, and why; empty if none is known to."""
+def describe_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> str | None:
+    """Which servers would lose the database, and why; None if none is known to."""
     faults = find_cut_off_servers(snapshot, lost)
-    return "; ".join(f"{name_servers(servers)} {fault}" for fault, servers in faults.items())
+    return "; ".join(f"{name_servers(servers)} {fault}" for fault, servers in faults.items()) or None
 
 
 def _predict_requests(site: Site, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:

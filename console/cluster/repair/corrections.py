@@ -75,5 +75,6 @@ def _fails_tls(name: str, snapshot: Snapshot) -> bool:
     if balancer is None:
         return False
     reasons = [probe.reason for probe in snapshot.probes if probe.failure and probe.balancer in ("", name)]
-    reasons += [find_client_fault(snapshot, balancer.failover)] if balancer.failover else []
+    if balancer.failover and (fault := find_client_fault(snapshot, balancer.failover)):
+        reasons.append(fault)
     return any(classify(reason).code is ReasonCode.TLS for reason in reasons)

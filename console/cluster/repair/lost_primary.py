@@ -62,15 +62,15 @@ class LostPrimaryTracker:
         return self._name
 
 
-def _find_silent_member(snapshot: Snapshot) -> str:
-    """Return the name of a lost member that is silent; empty if there is none.
+def _find_silent_member(snapshot: Snapshot) -> str | None:
+    """Return the name of a lost member that is silent; None if there is none.
 
     A console that is short of CPU time misses answers too, but has no finding for that.
     """
     reported = {finding.subject for finding in snapshot.findings if finding.code in SILENCE_CODES}
     members = (member for member in snapshot.replica_set.members if member.configured and not member.arbiter)
     lost = (member.name for member in members if member.name in reported or is_unreachable_by_all(member))
-    return next((name for name in lost if is_member_silent(name, snapshot)), "")
+    return next((name for name in lost if is_member_silent(name, snapshot)), None)
 
 
 def _is_election_recent(snapshot: Snapshot) -> bool | None:
@@ -86,14 +86,14 @@ def _is_election_recent(snapshot: Snapshot) -> bool | None:
 
 def describe_wait_for_timeouts(
     finding: Finding, suspects: Sequence[str], snapshot: Snapshot, attempts: Attempts
-) -> str:
-    """Return the instruction to wait while the servers hang on a silent member; empty if it does not apply."""
+) -> str | None:
+    """Return the instruction to wait while the servers hang on a silent member; None if it does not apply."""
     servers = filter(None, map(snapshot.find_app_server, suspects))
     is_symptom = finding.code in SYMPTOM_CODES and any(_may_only_hang(server, snapshot) for server in servers)
     is_lag = finding.code == "member-lagging" and finding.subject != attempts.awaited_member
     if attempts.awaited_member and (is_symptom or is_lag):
         return f"wait, and check the host of {attempts.awaited_member}: connections to it may still hang"
-    return ""
+    return None
 
 
 def is_premature(step: PossibleStep, snapshot: Snapshot, attempts: Attempts) -> bool:

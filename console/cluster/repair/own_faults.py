@@ -7,8 +7,8 @@ from console.cluster.routing.virtual_addresses import find_client_fault
 from console.cluster.snapshot import Health, Severity, Snapshot
 
 
-def find_own_fault(snapshot: Snapshot, name: str) -> str:
-    """Return what a node fails by itself; empty if it works, or if the clients fail for a reason elsewhere."""
+def find_own_fault(snapshot: Snapshot, name: str) -> str | None:
+    """Return what a node fails by itself; None if it works, or if the clients fail for a reason elsewhere."""
     balancer = snapshot.find_balancer(name)
     if balancer is None or (host := balancer.failover) is None:
         return find_server_fault(snapshot, name)
@@ -18,7 +18,7 @@ def find_own_fault(snapshot: Snapshot, name: str) -> str:
     if has_client_fault and host.standby_result and host.standby_result.fault:
         return TEST_FAULT
     if not (host.held_addresses and (has_client_fault or _is_cause_of_outage(snapshot, name))):
-        return ""
+        return None
     return REQUESTS_FAULT if balancer.health is Health.UP else HEALTH_FAULT
 
 

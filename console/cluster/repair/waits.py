@@ -25,12 +25,12 @@ def describe_wait(
     candidates: Sequence[PossibleStep],
     snapshot: Snapshot,
     attempts: Attempts,
-) -> str:
-    """The instruction to wait; empty if there is no reason for it."""
+) -> str | None:
+    """The instruction to wait; None if there is no reason for it."""
     if attempts.running_change and (candidates or attempts.running_target in suspects):
         return f"wait until {attempts.running_change} has ended"
     if any(candidate.need is Need.REQUIRED for candidate in candidates):
-        return ""
+        return None
     if finding.code == "requests-failing" and snapshot.availability.requests.is_recovering:
         return "wait a few seconds: the newest requests have succeeded"
     if all(_is_returning(name, snapshot, attempts) for name in suspects):
@@ -45,7 +45,7 @@ def describe_wait(
         return "wait a few seconds: the service has just started"
     attempt = attempts.find_settling({*suspects, *attempts.list_targets("step-down")}, snapshot.at)
     if attempt is None or _has_detour_worked(attempt, finding, snapshot):
-        return ""
+        return None
     return f"wait a few seconds for the effect of {attempt.action} {attempt.target}"
 
 

@@ -32,6 +32,6 @@ def is_stopped_beside_arbiter(snapshot: Snapshot) -> bool:
     return is_planned and replica_set.primary is not None and has_no_spare_beside_arbiter(replica_set)
 
 
-def describe_losses_without_lease(snapshot: Snapshot) -> str:
-    """The lost members for which no lease is requested; empty if there are none (rule 3)."""
-    return "" if is_stopped_beside_arbiter(snapshot) else describe_blocking_losses(snapshot.replica_set)
+def describe_losses_without_lease(snapshot: Snapshot) -> str | None:
+    """The lost members for which no lease is requested; None if there are none (rule 3)."""
+    return None if is_stopped_beside_arbiter(snapshot) else describe_blocking_losses(snapshot.replica_set)

@@ -54,15 +54,15 @@ def list_visible_members(replica_set: ReplicaSet) -> list[Member]:
     return [member for member in replica_set.members if member.configured and not member.hidden]
 
 
-def describe_broken_path(access: DatabaseAccess, address: str) -> str:
-    """Return the words that complete "app1 …" for a broken path; empty if it works, or was not tested."""
+def describe_broken_path(access: DatabaseAccess, address: str) -> str | None:
+    """Return the words that complete "app1 …" for a broken path; None if it works, or was not tested."""
     path = access.find_path(address)
     if path is None or not path.is_broken:
-        return ""
+        return None
     fault = f"cannot connect to {address}" if path.ips else f"cannot resolve {split(address)[0]}"
     if path.port_problem:
         fault += f" ({path.port_problem})"
-    return f"{fault} outside the container" if access.is_outside_container else fault
+    return f"{fault} outside the container" if access.is_outside_container else fault or None
 
 
 def list_broken_paths(access: DatabaseAccess, replica_set: ReplicaSet) -> list[str]:
@@ -92,30 +92,30 @@ def find_only_member(access: DatabaseAccess, replica_set: ReplicaSet) -> Member 
     return named[0] if is_single and len(list_visible_members(replica_set)) > 1 else None
 
 
-def find_missing_option(access: DatabaseAccess, replica_set: ReplicaSet) -> str:
-    return next(filter(None, (string.missing_option for string in list_own_strings(access, replica_set))), "")
+def find_missing_option(access: DatabaseAccess, replica_set: ReplicaSet) -> str | None:
+    return next(filter(None, (string.missing_option for string in list_own_strings(access, replica_set))), None)
 
 
-def describe_useless_string(access: DatabaseAccess, replica_set: ReplicaSet) -> str:
-    """Why a new process would not find the Primary with any of its strings. Completes "app1 …"; empty if it may."""
+def describe_useless_string(access: DatabaseAccess, replica_set: ReplicaSet) -> str | None:
+    """Why a new process would not find the Primary with any of its strings. Completes "app1 …"; None if it may."""
     strings = list_own_strings(access, replica_set)
     if not strings or any(_may_find_primary(access, string, replica_set) for string in strings):
-        return ""
+        return None
     addresses = join_names(strings[0].addresses)
     if strings[0].is_direct:
         return f"would stay connected to {addresses} only, and could not write"
     return f"would find no member with a string that names only {addresses}"
 
 
-def describe_missing_access(access: DatabaseAccess, replica_set: ReplicaSet) -> str:
-    """Why it is proved unable to use the Primary. Completes "app1 …"; empty if it may."""
+def describe_missing_access(access: DatabaseAccess, replica_set: ReplicaSet) -> str | None:
+    """Why it is proved unable to use the Primary. Completes "app1 …"; None if it may."""
     primary = replica_set.primary
-    path_fault = describe_broken_path(access, primary.address) if primary and not access.is_outside_container else ""
+    path_fault = describe_broken_path(access, primary.address) if primary and not access.is_outside_container else None
     return path_fault or describe_useless_string(access, replica_set)
 
 
-def group_by_fault(faults: Iterable[tuple[str, str]]) -> dict[str, list[str]]:
-    """Return the servers of each fault that is not empty, from pairs of server and fault."""
+def group_by_fault(faults: Iterable[tuple[str, str | None]]) -> dict[str, list[str]]:
+    """Return the servers of each fault, from pairs of a server and its fault or None."""
     servers_by_fault: dict[str, list[str]] = {}
     for server, fault in dict.fromkeys(faults):
         if fault:

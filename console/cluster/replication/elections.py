@@ -11,13 +11,15 @@ MAX_STEP_DOWN_RUN_S = 15.0
 """The longest that a step-down runs. It first prepares the sync sources, and waits for a secondary to catch up."""
 
 
-def explain_blocked_election(replica_set: ReplicaSet) -> str:
-    """Why no Primary can be elected although a majority is up; empty if one can."""
+def explain_blocked_election(replica_set: ReplicaSet) -> str | None:
+    """Why no Primary can be elected although a majority is up; None if one can."""
     if partition := describe_network_partition(replica_set):
         return partition
     if locked := list_needed_locked_voters(replica_set):
         return f"{join_names(locked)} cannot vote while locked for a backup; run `release-backup-lock {locked[0]}`"
-    return "" if any(member.electable for member in replica_set.members) else "no member that is up can become Primary"
+    return (
+        None if any(member.electable for member in replica_set.members) else "no member that is up can become Primary"
+    )
 
 
 def list_needed_locked_voters(replica_set: ReplicaSet) -> list[str]:
@@ -60,8 +62,8 @@ def is_switching_primary(snapshot: Snapshot) -> bool:
     return is_running and replica_set.voters_up == replica_set.votes
 
 
-def describe_switch(snapshot: Snapshot) -> str:
-    """Who has asked for the change of the Primary: `ann@bastion1, step-down`; empty if unknown."""
+def describe_switch(snapshot: Snapshot) -> str | None:
+    """Who has asked for the change of the Primary: `ann@bastion1, step-down`; None if unknown."""
     lease = snapshot.lease
     change = snapshot.last_replica_set_change
     if (
@@ -70,7 +72,7 @@ def describe_switch(snapshot: Snapshot) -> str:
         and ((change and change.run == lease.run) or snapshot.find_member(lease.activity.target))
     ):
         return f"{lease.owner}, {lease.activity.action}"
-    return ""
+    return None
 
 
 def count_recent_failovers(snapshot: Snapshot) -> int:

@@ -11,11 +11,11 @@ def describe_available_votes(replica_set: ReplicaSet) -> str:
     return f"{up} of {replica_set.votes} votes {inflect(up, 'is', 'are')} up"
 
 
-def find_login_refusal(replica_set: ReplicaSet) -> str:
-    """Why no lost member can be read, if each refuses the login in the cluster file; otherwise empty."""
+def find_login_refusal(replica_set: ReplicaSet) -> str | None:
+    """Why no lost member can be read, if each refuses the login in the cluster file; otherwise None."""
     reasons = [member.reason for member in replica_set.members if member.health is not Health.UP]
     codes = {classify(reason).code for reason in reasons}
-    return reasons[0] if codes and codes <= {ReasonCode.LOGIN_REQUIRED, ReasonCode.LOGIN_REFUSED} else ""
+    return reasons[0] if codes and codes <= {ReasonCode.LOGIN_REQUIRED, ReasonCode.LOGIN_REFUSED} else None
 
 
 def explain_unknown_primary(replica_set: ReplicaSet) -> str:

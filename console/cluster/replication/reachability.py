@@ -72,11 +72,11 @@ def describe_broken_links(replica_set: ReplicaSet) -> dict[tuple[str, str], str]
     return phrases
 
 
-def describe_network_partition(replica_set: ReplicaSet) -> str:
-    """The broken links, if no member can be elected with them; otherwise empty."""
+def describe_network_partition(replica_set: ReplicaSet) -> str | None:
+    """The broken links, if no member can be elected with them; otherwise None."""
     if any(member.electable and can_reach_voters(replica_set, member) for member in replica_set.members):
-        return ""
-    return "; ".join(describe_broken_links(replica_set).values())
+        return None
+    return "; ".join(describe_broken_links(replica_set).values()) or None
 
 
 def can_reach_voters(replica_set: ReplicaSet, candidate: Member) -> bool:

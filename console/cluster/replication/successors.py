@@ -43,11 +43,11 @@ class Successor(Immutable, kw_only=True):
         return all(criterion.ok for criterion in self.criteria)
 
     @property
-    def rejection_reason(self) -> str:
-        """The first requirement that it does not meet; empty when eligible."""
+    def rejection_reason(self) -> str | None:
+        """The first requirement that it does not meet; None when eligible."""
         failed = next((p for p in self.criteria if not p.ok), None)
         if failed is None:
-            return ""
+            return None
         is_negation = failed.value.startswith(f"not {failed.limit}")
         return f"{failed.name} {failed.value}" + ("" if is_negation else f", needs {failed.limit}")
 

@@ -61,18 +61,18 @@ def count_write_majority(replica_set: ReplicaSet) -> int:
     return min(replica_set.majority, sum(member.voting and member.data_bearing for member in replica_set.members))
 
 
-def describe_blocking_locks(replica_set: ReplicaSet) -> str:
-    """The backup locks for which majority writes wait, such as those of the lease; empty if there are none."""
+def describe_blocking_locks(replica_set: ReplicaSet) -> str | None:
+    """The backup locks for which majority writes wait, such as those of the lease; None if there are none."""
     voters = [member for member in replica_set.members if member.configured and member.voting and member.data_bearing]
     locked = [member for member in voters if member.up and member.backup_lock]
     copies = sum(member.up and not (member.backup_lock or member.delay_s or member.too_stale) for member in voters)
     if any(member.writable or copies < min(replica_set.majority, len(voters)) for member in locked):
         return f"a backup has locked {join_names([member.name for member in locked])}"
-    return ""
+    return None
 
 
-def describe_blocking_losses(replica_set: ReplicaSet) -> str:
-    """Return the lost members for which majority writes wait; empty if there are none.
+def describe_blocking_losses(replica_set: ReplicaSet) -> str | None:
+    """Return the lost members for which majority writes wait; None if there are none.
 
     The Primary still answers reads, so the lease seems available.
     """
@@ -80,7 +80,7 @@ def describe_blocking_losses(replica_set: ReplicaSet) -> str:
     lost = [member.name for member in voters if not _may_copy_at_once(member)]
     if replica_set.primary and lost and len(voters) - len(lost) < min(replica_set.majority, len(voters)):
         return f"no majority can store it without {join_names(lost)}"
-    return ""
+    return None
 
 
 def _may_copy_at_once(member: Member) -> bool:
@@ -102,11 +102,11 @@ def needs_forced_reconfiguration(replica_set: ReplicaSet) -> bool:
     return replica_set.facts.is_config_uncommitted and bool(describe_blocking_losses(replica_set))
 
 
-def explain_unmet_concern(replica_set: ReplicaSet) -> str:
-    """Why the Primary cannot get writes acknowledged, even if every unread member works; empty if it may."""
+def explain_unmet_concern(replica_set: ReplicaSet) -> str | None:
+    """Why the Primary cannot get writes acknowledged, even if every unread member works; None if it may."""
     primary = replica_set.primary
     if primary is None or not replica_set.is_known:
-        return ""
+        return None
     if primary.backup_lock:
         return f"{primary.name} is locked for a backup"
     return _explain_best_case(replica_set, primary)
@@ -119,12 +119,12 @@ def is_concern_unmet_for_unread_primary(replica_set: ReplicaSet) -> bool:
     return is_reported and replica_set.primary is None and bool(_explain_best_case(replica_set, None))
 
 
-def _explain_best_case(replica_set: ReplicaSet, primary: Member | None) -> str:
+def _explain_best_case(replica_set: ReplicaSet, primary: Member | None) -> str | None:
     best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
     copies = list_members_receiving_writes(best_case, primary)
     margin = measure_write_concern_margin(best_case, copies)
     if margin is None or margin.tolerated_losses >= 0:
-        return ""
+        return None
     missing = [m for m in best_case.members if m.configured and m.data_bearing and m not in copies]
     causes = ", ".join(f"{member.name} is {_describe_obstacle(member)}" for member in missing)
     return f"{causes}; {margin.description}" if causes else margin.description

@@ -108,13 +108,13 @@ def is_balancer_out_of_vip_rotation(snapshot: Snapshot, name: str) -> bool:
     return failover is not None and failover.is_stopped_and_disabled
 
 
-def find_client_fault(snapshot: Snapshot, host: FailoverStatus) -> str:
+def find_client_fault(snapshot: Snapshot, host: FailoverStatus) -> str | None:
     """How clients fail or would fail on this host, but not on its peers. For a holder, the site's probe must agree."""
     is_site_failing = any(probe.failure and probe.balancer in ("", host.node) for probe in snapshot.probes)
     if is_site_failing and _drops_packets_unlike_peers(snapshot, host):
         return f"{host.program} drops their packets"
     if host.standby_result and is_site_failing and not do_servers_fail_partly(snapshot, host.node):
-        return host.standby_result.fault
+        return host.standby_result.fault or None
     return host.standby_fault
 
 

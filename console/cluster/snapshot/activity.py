@@ -54,12 +54,12 @@ class Effect(StrEnum):
         return _LASTING_STATES.get(self, "")
 
     @property
-    def changed_property(self) -> str:
-        """The aspect of the target that the action sets: `state`, `membership`, `service`, or empty for none of these.
+    def changed_property(self) -> str | None:
+        """The aspect of the target that the action sets: `state`, `membership`, `service`, or None for none of these.
 
         Of two changes of the same aspect, the later one replaces the earlier one.
         """
-        return next((changed_property for changed_property, effects in _ASPECTS.items() if self in effects), "")
+        return next((changed_property for changed_property, effects in _ASPECTS.items() if self in effects), None)
 
 
 _LASTING_STATES = {

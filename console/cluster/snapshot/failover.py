@@ -125,9 +125,13 @@ class FailoverStatus(Immutable, kw_only=True):
         return {name for router in self._list_used_routers() for name in router.failing_checks}
 
     @property
-    def standby_fault(self) -> str:
+    def standby_fault(self) -> str | None:
         """Why clients would fail if it took an address. A holder is judged by what its clients get instead."""
-        return self.standby_result.fault if self.standby_result and self.is_known and not self.held_addresses else ""
+        return (
+            self.standby_result.fault or None
+            if self.standby_result and self.is_known and not self.held_addresses
+            else None
+        )
 
     @property
     def can_take_over(self) -> bool:

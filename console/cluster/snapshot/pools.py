@@ -40,11 +40,11 @@ class SavedState(Immutable, kw_only=True):
     start_problem: str = ""
     """Why the load balancer cannot start with the file until it is saved again; empty: it can."""
 
-    def explain_refusal(self, admin: Admin) -> str:
-        """Why this console does not save that state; empty if it does."""
+    def explain_refusal(self, admin: Admin) -> str | None:
+        """Why this console does not save that state; None if it does."""
         if self.is_foreign:
             return f"it lasts only if the site saves it in {self.path} first"
-        return self.problem or {Admin.DRAIN: self.refuses_drain, Admin.MAINT: self.refuses_maint}.get(admin, "")
+        return self.problem or {Admin.DRAIN: self.refuses_drain, Admin.MAINT: self.refuses_maint}.get(admin)
 
     def predict_save(self, admin: Admin) -> SavedState:
         """The file after this console has set that state."""
@@ -480,10 +480,10 @@ class AppServer(Immutable, kw_only=True):
         return self.health is Health.UP and any(entry.serving and entry.has_no_clients for entry in self.entries)
 
     @property
-    def unseen_clients_reason(self) -> str:
-        """Why it is unknown whether this server in service gets clients, as its peers do; empty: no doubt."""
+    def unseen_clients_reason(self) -> str | None:
+        """Why it is unknown whether this server in service gets clients, as its peers do; None: no doubt."""
         reasons = (entry.unseen_clients_reason for entry in self.entries if entry.serving)
-        return next(filter(None, reasons), "") if self.health is Health.UP else ""
+        return next(filter(None, reasons), None) if self.health is Health.UP else None
 
     @property
     def has_flag(self) -> bool:

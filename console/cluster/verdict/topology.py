@@ -87,13 +87,13 @@ def count_destinations(snapshot: Snapshot, balancer: Balancer) -> Destinations:
     )
 
 
-def get_sync_source_name(snapshot: Snapshot, member: Member) -> str:
-    """The name of the member's sync source; empty when it has none."""
-    return snapshot.get_member_name(member.sync_source) if member.sync_source else ""
+def get_sync_source_name(snapshot: Snapshot, member: Member) -> str | None:
+    """The name of the member's sync source; None when it has none."""
+    return snapshot.get_member_name(member.sync_source) if member.sync_source else None
 
 
-def describe_server_state_mismatch(snapshot: Snapshot, server: AppServer) -> str:
-    """How reports on a server differ: load balancers, its own health, its database; empty if they agree."""
+def describe_server_state_mismatch(snapshot: Snapshot, server: AppServer) -> str | None:
+    """How reports on a server differ: load balancers, its own health, its database; None if they agree."""
     conflicts = []
     if differing := list_conflicting_pool_members(server):
         balancers = join_names(entry.balancer for entry in differing)
@@ -105,11 +105,11 @@ def describe_server_state_mismatch(snapshot: Snapshot, server: AppServer) -> str
     if server.health is Health.DOWN and server.database_health is Health.UP and not differing:
         active = [e.balancer for e in server.known_pool_entries if e.admin is Admin.READY and e.check is Health.UP]
         conflicts += [f"it still gets traffic from {join_names(active)}"] if active else []
-    return "; ".join(conflicts)
+    return "; ".join(conflicts) or None
 
 
-def describe_member_state_mismatch(snapshot: Snapshot, member: Member) -> str:
-    """How reports on a member differ: its peers, and which Primary it reports; empty if they agree."""
+def describe_member_state_mismatch(snapshot: Snapshot, member: Member) -> str | None:
+    """How reports on a member differ: its peers, and which Primary it reports; None if they agree."""
     conflicts = [
         f"{peer} sees {_describe_peer_view(view)}, {_describe_own_view(member)}"
         for peer, view in find_disagreeing_peers(snapshot, member)
@@ -118,7 +118,7 @@ def describe_member_state_mismatch(snapshot: Snapshot, member: Member) -> str:
     if member.health is Health.UP and primary and member.believes_primary not in (None, primary.address):
         reported = snapshot.get_member_name(str(member.believes_primary))
         conflicts.append(f"it reports {reported} as Primary, but {primary.name} is Primary")
-    return "; ".join(conflicts)
+    return "; ".join(conflicts) or None
 
 
 def find_disagreeing_peers(snapshot: Snapshot, member: Member) -> Iterator[tuple[str, PeerView]]:

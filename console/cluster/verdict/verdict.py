@@ -133,8 +133,8 @@ def _find_outage(snapshot: Snapshot) -> Condition | None:
     return Condition.CRITICAL if snapshot.availability.is_failing else None
 
 
-def _find_unread_tier(snapshot: Snapshot) -> str:
-    """A tier whose first read must end before anything can be said; empty if there is none."""
+def _find_unread_tier(snapshot: Snapshot) -> str | None:
+    """A tier whose first read must end before anything can be said; None if there is none."""
     servers = snapshot.app_servers
     replica_set = snapshot.replica_set
     if servers and not any(server.is_serving for server in servers):
@@ -143,7 +143,7 @@ def _find_unread_tier(snapshot: Snapshot) -> str:
         # Servers without a health check are never read, so this applies only until the first sample of the load.
         if any(map(is_not_read_yet, servers)) and not snapshot.load.window_s:
             return "the application servers"
-    return "" if replica_set.is_known or replica_set.has_primary else "the replica set"
+    return None if replica_set.is_known or replica_set.has_primary else "the replica set"
 
 
 def _has_no_server_in_service(snapshot: Snapshot, worst: Finding | None) -> bool:

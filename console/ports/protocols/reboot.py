@@ -30,8 +30,8 @@ class ServiceBoot(Protocol):
     async def replace_writing_test(self) -> Verification | None:
         """Return a result in place of the test of its configuration, if that would write a file; else None."""
 
-    async def find_restart_reason(self) -> str:
-        """Return why a restart is due; empty if none is."""
+    async def find_restart_reason(self) -> str | None:
+        """Return why a restart is due; None if none is."""
 
 
 class HostBoot(Protocol):
@@ -49,8 +49,8 @@ class HostBoot(Protocol):
     async def read_kernels(self) -> Kernels:
         """Return the kernel that runs, and the next one."""
 
-    async def find_reboot_reason(self) -> str:
-        """Return why a reboot is due, apart from a new kernel; empty if none is."""
+    async def find_reboot_reason(self) -> str | None:
+        """Return why a reboot is due, apart from a new kernel; None if none is."""
 
     async def read_file_stamp(self, paths: Sequence[str]) -> str:
         """Return a text that changes with these files, and with those that decide how the node starts."""

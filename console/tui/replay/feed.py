@@ -32,8 +32,8 @@ class ReplayFeed(SnapshotFeed):
         self.archive = player.archive
         self.moment = moment
 
-    def find_view_problem(self, name: str) -> str:
-        return super().find_view_problem(name) if name in OFFERED_VIEWS else self.no_session_text
+    def find_view_problem(self, name: str) -> str | None:
+        return super().find_view_problem(name) if name in OFFERED_VIEWS else self.no_session_text or None
 
     @property
     def chart_samples(self) -> tuple[Sample, ...]:

@@ -22,8 +22,8 @@ def get_host_boot(plugins: PluginInstances, node: str) -> HostBoot:
     return plugins.host_facts.make_host_boot(node)
 
 
-async def find_reboot_reason(host: HostBoot, kernels: Kernels) -> str:
-    """Why a reboot is due; empty if no reason is known. Raises Refused or ShellError."""
+async def find_reboot_reason(host: HostBoot, kernels: Kernels) -> str | None:
+    """Why a reboot is due; None if no reason is known. Raises Refused or ShellError."""
     if kernels.next not in ("", kernels.running):
         return f"kernel {kernels.next} is installed, but {kernels.running} runs"
     return await host.find_reboot_reason()

@@ -47,11 +47,11 @@ def choose_node_name(machine: str, role: str, taken: Collection[str]) -> str:
     return f"{machine}-{SUFFIX_BY_ROLE[role]}" if machine in taken else machine
 
 
-def find_configured_node(file: ClusterFile, role: str, text: str) -> str:
-    """The name of the node of this role at that host and port; empty if there is none. Raises ClusterFileError."""
+def find_configured_node(file: ClusterFile, role: str, text: str) -> str | None:
+    """The name of the node of this role at that host and port; None if there is none. Raises ClusterFileError."""
     name, host, port = parse_host(text)
     node = NodeIndex(file.layout.role(role)).find_by_address(join_address(host, port))
-    return node.name if node and name in ("", node.name) else ""
+    return node.name if node and name in ("", node.name) else None
 
 
 def guess_role(file: ClusterFile, name: str) -> str:
@@ -153,7 +153,7 @@ def draft_node_table(file: ClusterFile, role: str, text: str, domain: str, *, ma
         domain=domain,
         toml_text=format_table("nodes", table),
         cluster_file_path=str(file.path),
-        unwritable_file_reason=find_unwritable_reason(file.path),
+        unwritable_file_reason=find_unwritable_reason(file.path) or "",
     )
 
 

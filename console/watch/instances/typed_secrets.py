@@ -37,11 +37,11 @@ def list_questions(file: ClusterFile, snapshot: Snapshot) -> dict[str, str]:
     return {question: refused.get(question, "") for question in (*refused, *file.questions_by_key.values())}
 
 
-def _find_refusal(results: Iterable[tuple[Health, str]]) -> str:
+def _find_refusal(results: Iterable[tuple[Health, str]]) -> str | None:
     refusal = ""
     for health, reason in results:
         if health is Health.UP:
-            return ""
+            return None
         if classify(reason).code in REFUSAL_CODES:
             refusal = reason
-    return refusal
+    return refusal or None

@@ -51,7 +51,7 @@ class ReadSchedule:
     def is_needed_by_change(self, source: PolledSource) -> bool:
         """Whether a source reads a node that is being changed, and that change needs its result."""
         node = source.node or source.server
-        return bool(node) and self._activity.is_changing_node(node, source.extra_read)
+        return node is not None and self._activity.is_changing_node(node, source.extra_read)
 
     def _get_node_interval_s(self, source: PolledSource) -> float:
         """Return the interval of a source that only a change of its own node needs, such as that of a service."""
@@ -141,7 +141,7 @@ class ReadSchedule:
             if source.extra_read not in extras:
                 return False
             node = source.node or source.installation_reader_node
-            is_planned = bool(node) and self._activity.is_planning(node)
+            is_planned = node is not None and self._activity.is_planning(node)
             return is_planned or source.has_old_balancer_configuration
 
         self._sources.request_reads(is_needed)

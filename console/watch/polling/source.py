@@ -146,14 +146,14 @@ class PolledSource:
         return is_old and self.extra_read is ExtraReads.BALANCER_FILES
 
     @property
-    def installation_reader_node(self) -> str:
-        """The server whose files it reads; empty for other sources."""
-        return self._unknown.node if isinstance(self._unknown, Installation) else ""
+    def installation_reader_node(self) -> str | None:
+        """The server whose files it reads; None for other sources."""
+        return self._unknown.node if isinstance(self._unknown, Installation) else None
 
     @property
-    def host_node(self) -> str:
-        """The node whose host it reads; empty for other sources."""
-        return self._unknown.node if isinstance(self._unknown, HostView) else ""
+    def host_node(self) -> str | None:
+        """The node whose host it reads; None for other sources."""
+        return self._unknown.node if isinstance(self._unknown, HostView) else None
 
     @property
     def interval_for_open_plan_s(self) -> float:

@@ -36,8 +36,8 @@ MAX_CHAT_TEXT_LENGTH = 3000
 class EventSender(Protocol):
     """The plugin `webhook`."""
 
-    async def send_event(self, body: bytes, content_type: str) -> str:
-        """Deliver one event; returns the answer if it is rejected as malformed. Raises NotKept."""
+    async def send_event(self, body: bytes, content_type: str) -> str | None:
+        """Deliver one event; return the answer if it is rejected as malformed, else None. Raises NotKept."""
 
     async def close(self) -> None: ...
 

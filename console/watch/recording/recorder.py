@@ -65,8 +65,8 @@ class Recorder:
         self._loading: asyncio.Task[None] | None = None
 
     @property
-    def problem(self) -> str:
-        """Why nothing is recorded at present, with the fix; empty if all is well."""
+    def problem(self) -> str | None:
+        """Why nothing is recorded at present, with the fix; None if all is well."""
         return self._failure or self._read_problem or self.queue.problem
 
     async def start(self) -> None:

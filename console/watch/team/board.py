@@ -107,17 +107,17 @@ class TeamBoard:
         return store
 
     @property
-    def unread_reason(self) -> str:
-        """Why the shared runs are unknown; empty if they are known, or if none can be stored."""
+    def unread_reason(self) -> str | None:
+        """Why the shared runs are unknown; None if they are known, or if none can be stored."""
         if not self.is_supported:
-            return ""
+            return None
         if self.problem or self._read_s == float("-inf"):
             return self.problem or NOT_READ_YET_REASON
         if (age_s := time.monotonic() - self._read_s) > MAX_READ_AGE_S:
             return Reason(f"last seen {age_s:.0f} s ago", ReasonCode.OUTDATED)
         runs = (entry for entry in self._entries.values() if entry.key in RUN_DOCUMENT_KEYS)
         invalid = (entry for entry in runs if isinstance(entry.summary, ValueError))
-        return next((f"the shared document {entry.key} {entry.summary}" for entry in invalid), "")
+        return next((f"the shared document {entry.key} {entry.summary}" for entry in invalid), None)
 
     def list_runs(self) -> list[SharedRun]:
         """All shared runs, oldest first; one whose console has stopped writing is not running."""

@@ -52,9 +52,9 @@ async def make_address_reader(shell: api.Shell, unit: Service) -> tuple[AddressR
     return AddressReader(shell, _find_option(command, "-i", "--config-id") or host_name), path
 
 
-def _find_option(command: str, short: str, long: str) -> str:
+def _find_option(command: str, short: str, long: str) -> str | None:
     values = re.findall(rf"(?:^| )(?:{short} ?|{long}[ =])(\S+)", command)
-    return values[-1] if values else ""
+    return values[-1] if values else None
 
 
 async def _list_additional_addresses(shell: api.Shell, own_address: str) -> list[str]:

@@ -107,9 +107,9 @@ async def _describe_missing_files(shell: api.Shell, settings: Mapping[str, Any])
     return notes
 
 
-async def _find_version_file(shell: api.Shell, settings: Mapping[str, Any]) -> str:
-    """Return the first of the usual files that has a version number, relative to `directory`, or an empty text."""
+async def _find_version_file(shell: api.Shell, settings: Mapping[str, Any]) -> str | None:
+    """Return the first of the usual files that has a version number, relative to `directory`, or None."""
     folder = dirname(settings.get("version_file", ""))
     names_by_path = {join(settings["directory"], folder, name): join(folder, name) for name in VERSION_FILES}
     matching = await read_command_stdout(shell, "grep", "-lsE", VERSION_PATTERN, "--", *names_by_path)
-    return names_by_path.get(matching.partition("\n")[0], "")
+    return names_by_path.get(matching.partition("\n")[0])

@@ -147,15 +147,17 @@ class ClientCounter:
         counter = self._counters.get(entry.server)
         return counter if counter and not counter.problem else None
 
-    def _describe_gap(self, entry: api.PoolMember) -> str:
-        """Why the clients that this entry should get are not counted; empty if they are."""
+    def _describe_gap(self, entry: api.PoolMember) -> str | None:
+        """Why the clients that this entry should get are not counted; None if they are."""
         if entry.admin is not api.Admin.READY or entry.backup or self._find_counter(entry):
-            return ""
+            return None
         return f"{entry.server}: {self._get_problem(entry)}"
 
     def _get_problem(self, entry: api.PoolMember) -> str:
         counter = self._counters.get(entry.server)
-        return counter.problem if counter else "it is no application server with a shell"
+        if counter is None:
+            return "it is no application server with a shell"
+        return counter.problem or ""
 
     def _add_to_entry(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> api.PoolMember:
         entry = replace(entry, has_no_clients=self._has_no_clients(entry, pool))

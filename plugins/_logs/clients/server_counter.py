@@ -63,10 +63,10 @@ class ServerCounter:
         self._doubt_until_s = -math.inf
 
     @property
-    def problem(self) -> str:
-        """Why the totals do not show the present; empty if they do."""
+    def problem(self) -> str | None:
+        """Why the totals do not show the present; None if they do."""
         is_overdue = time.monotonic() - self._read_s > MAX_SILENCE_S
-        return self._problem or (f"{self.log.path} was not read in time" if is_overdue else "")
+        return self._problem or (f"{self.log.path} was not read in time" if is_overdue else None)
 
     def count_client_seconds(self, since_s: float, until_s: float) -> int:
         """Count the seconds of this period in which the server answered a client, at most CLIENT_MEMORY_S ago."""

@@ -50,12 +50,12 @@ def _parse(record: Record) -> Iterator[LogEntry]:
     yield record.make_entry(level or guess_level(message, record.first.level), message)
 
 
-def _find_exception(lines: list[str]) -> str:
+def _find_exception(lines: list[str]) -> str | None:
     """Return the last exception in these lines: in Java the original cause, and in Python the unhandled one."""
     for index, line in reversed(list(enumerate(lines))):
         if found := EXCEPTION_PATTERN.match(line):
             return found["exception"] + _describe_syntax_error_place(lines[:index])
-    return lines[-1] if TRACEBACK_START in lines and not lines[-1].startswith(" ") else ""
+    return lines[-1] if TRACEBACK_START in lines and not lines[-1].startswith(" ") else None
 
 
 def _describe_syntax_error_place(earlier_lines: list[str]) -> str:

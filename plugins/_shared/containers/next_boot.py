@@ -89,9 +89,9 @@ class ContainerBoot:
         effect = await describe_side_effect(self._commands, files, are_newer, service.to_host_path)
         return api.Verification(None, f"{self._name}: {effect}", "restart the node") if effect else None
 
-    async def find_restart_reason(self) -> str:
+    async def find_restart_reason(self) -> str | None:
         """Return no reason: a restart keeps the image of a container, so no update waits for one."""
-        return ""
+        return None
 
     async def _verify_engine(self, container: Mapping[str, Any], policy: str, detail: str) -> api.Verification:
         """Check that the boot starts the engine, and that the engine applies this restart policy.

@@ -120,7 +120,7 @@ class ContainerService:
             state=SERVICE_STATES.get(status, api.ServiceState.UNKNOWN),
             restarting=status == "restarting",
             reason=reason,
-            forbidden=forbidden,
+            forbidden=forbidden or "",
             stop_s=self._stop_s + TIMEOUT_MARGIN_S,
             parts=(part,),
         )
@@ -219,7 +219,7 @@ class ContainerService:
             if not view.restarting and view.state is not api.ServiceState.RUNNING:
                 return
 
-    async def _check_sudo(self) -> str:
+    async def _check_sudo(self) -> str | None:
         """The missing rule for `stop` or `start`, if any. Raises ReadError."""
         return await self._commands.find_sudo_problem([self._make_argv("stop"), self._make_argv("start")])
 
@@ -243,10 +243,10 @@ def _make_scope(name: str, container: Mapping[str, Any]) -> ServiceScope:
     )
 
 
-def _check_auto_remove(container: Mapping[str, Any]) -> str:
-    """Why the container could not be started again after a stop, with the fix; empty: it can."""
+def _check_auto_remove(container: Mapping[str, Any]) -> str | None:
+    """Why the container could not be started again after a stop, with the fix; None: it can."""
     if not container["HostConfig"].get("AutoRemove"):
-        return ""
+        return None
     unit = ((container.get("Config") or {}).get("Labels") or {}).get(SYSTEMD_UNIT_LABEL)
     if unit:
         return f'systemd runs this container: use `plugin = "systemd"` with `unit = "{unit}"` for it'

@@ -85,7 +85,7 @@ class ContainerResizer:
         except MALFORMED as problem:
             reason = f"unexpected output of {self.engine_command} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
-        view = usage.to_view(node, self._host_size, live=live, forbidden=forbidden)
+        view = usage.to_view(node, self._host_size, live=live, forbidden=forbidden or "")
         return replace(view, definition=definition, irremovable_limits=irremovable, subject=self._name)
 
     async def resize(self, size: Size) -> None:
@@ -111,11 +111,11 @@ class ContainerResizer:
             commands += await self._compose.list_sudo_commands() if self._compose else []
         return await self._commands.list_permissions(commands)
 
-    async def _check_engine(self) -> str:
-        """Why this engine cannot change a size, with an alternative; empty: it can. Raises ReadError."""
-        return ""
+    async def _check_engine(self) -> str | None:
+        """Why this engine cannot change a size, with an alternative; None: it can. Raises ReadError."""
+        return None
 
-    async def _check_sudo(self, size: Size) -> str:
+    async def _check_sudo(self, size: Size) -> str | None:
         """The missing rule, if any. Raises ReadError."""
         return await self._commands.find_sudo_problem([self._make_argv(size)])
 
@@ -165,10 +165,10 @@ def _get_labels(container: Mapping[str, Any]) -> Mapping[str, str]:
     return (container.get("Config") or {}).get("Labels") or {}
 
 
-def _check_creator(name: str, labels: Mapping[str, str]) -> str:
-    """Why a new size would be lost at the next start; empty: it stays. podman-compose sets both labels."""
+def _check_creator(name: str, labels: Mapping[str, str]) -> str | None:
+    """Why a new size would be lost at the next start; None: it stays. podman-compose sets both labels."""
     if SYSTEMD_UNIT_LABEL not in labels or PROJECT_LABEL in labels:
-        return ""
+        return None
     setting = f'size = {{ plugin = "systemd", unit = "{clean(labels[SYSTEMD_UNIT_LABEL])}" }}'
     return f"{name} loses a new size when systemd creates it again: set {setting} in its [[nodes]] table"
 

@@ -69,6 +69,6 @@ def _list_words(container: Mapping[str, Any], image: str) -> list[str]:
     return [path, *arguments]
 
 
-def _find_testable_path(word: str) -> str:
+def _find_testable_path(word: str) -> str | None:
     path = PROGRAM_BY_SCRIPT.get(basename(word), word)
-    return path if MONGOD.is_run_by(path) or find_program(path) else ""
+    return path if MONGOD.is_run_by(path) or find_program(path) else None

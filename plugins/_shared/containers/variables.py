@@ -24,19 +24,19 @@ APACHE_VARIABLE_PATTERN = re.compile(r"Config variable \$\{(\w+)\} is not define
 
 async def describe_missing_variables(
     commands: CommandRunner, exec_argv: Sequence[str], start: StartCommand, error: str, output: str
-) -> str:
+) -> str | None:
     """Return the variables whose absence may explain an error, such as `PHP_WORKERS from /entry.sh`.
 
-    The text is empty if no variable can explain it. Raises ReadError.
+    The result is None if no variable can explain it. Raises ReadError.
     """
     if not start.entry_point or UNKNOWN_SETTING_PATTERN.search(error):
-        return ""
+        return None
     if APACHE.is_run_by(start.path):
         used: list[str] | None = APACHE_VARIABLE_PATTERN.findall(output)
     else:
         used = await _read_used_names(commands, exec_argv, start, error)
     missing = "variables" if used is None else ", ".join(sorted(set(used) - start.variable_names))
-    return clean(f"{missing} from {start.entry_point}") if missing else ""
+    return clean(f"{missing} from {start.entry_point}") if missing else None
 
 
 async def _read_used_names(

@@ -70,10 +70,10 @@ async def judge_result(
     return Verification(None, f"{command} needs {missing_rights}: {error}")
 
 
-def find_error(result: Completed, pattern: re.Pattern[str]) -> str:
-    """The first error in the program's own format, because later ones may follow from it; empty without one."""
+def find_error(result: Completed, pattern: re.Pattern[str]) -> str | None:
+    """The first error in the program's own format, because later ones may follow from it; None without one."""
     error = pattern.search(f"{result.stderr}\n{result.stdout}")
-    return clean(" ".join(error[1].split()), MAX_ERROR_LENGTH) if error else ""
+    return clean(" ".join(error[1].split()), MAX_ERROR_LENGTH) if error else None
 
 
 async def _may_depend_on_rights(commands: CommandRunner, error: str) -> bool:

@@ -40,5 +40,5 @@ def is_own_failure(code: str, status: int) -> bool:
     return code == "exited" and status != 0
 
 
-def _find_signal(code: str, status: int) -> str:
-    return SIGNAL_NAMES.get(status - SIGNAL_STATUS_BASE if code == "exited" else status, "")
+def _find_signal(code: str, status: int) -> str | None:
+    return SIGNAL_NAMES.get(status - SIGNAL_STATUS_BASE if code == "exited" else status)

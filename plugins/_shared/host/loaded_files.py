@@ -66,9 +66,9 @@ async def may_contain(commands: CommandRunner, files: Sequence[str], pattern: st
     return not result.status or "Permission denied" in result.stderr
 
 
-async def find_changeable_path(commands: CommandRunner, files: Sequence[str], user: str) -> str:
-    """A file, or a folder on its way, that others than root and `user` can change; empty: none. Raises ReadError."""
-    return (await commands.read(["sh", "-c", FIND_CHANGEABLE_SCRIPT, "sh", user.lstrip("#"), *files])).strip()
+async def find_changeable_path(commands: CommandRunner, files: Sequence[str], user: str) -> str | None:
+    """A file, or a folder on its way, that others than root and `user` can change; None: none. Raises ReadError."""
+    return (await commands.read(["sh", "-c", FIND_CHANGEABLE_SCRIPT, "sh", user.lstrip("#"), *files])).strip() or None
 
 
 async def has_newer_files(commands: CommandRunner, unit: str, paths: Sequence[str]) -> bool:

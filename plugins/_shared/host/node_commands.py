@@ -192,8 +192,8 @@ class CommandRunner:
         """
         return not await sudo.find_denied_command(self, [self.make_command(argv).sudo_arguments])
 
-    async def find_sudo_problem(self, argvs: Sequence[Sequence[str]], pattern: str = "") -> str:
-        """Why sudo does not allow one of these commands, found without running it; empty: all are allowed.
+    async def find_sudo_problem(self, argvs: Sequence[Sequence[str]], pattern: str = "") -> str | None:
+        """Why sudo does not allow one of these commands, found without running it; None: all are allowed.
 
         `pattern` is a regular expression for the arguments if these commands are only examples.
 
@@ -201,10 +201,10 @@ class CommandRunner:
             ReadError: the host could not be queried.
         """
         if not self.uses_sudo or not argvs:
-            return ""
+            return None
         denied = await sudo.find_denied_command(self, argvs)
         if denied is None:
-            return ""
+            return None
         argv, result = denied
         if result is None:
             return await self._describe_denial(argv, " (its rule asks for a password), or type `:sudo`", pattern)

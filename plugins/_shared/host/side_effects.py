@@ -47,8 +47,8 @@ async def describe_side_effect(
     files: Sequence[str],
     are_newer: Callable[[Sequence[str]], Awaitable[bool]],
     find_host_path: Callable[[str], str] | None = None,
-) -> str:
-    """Return what the test of these files would write, or an empty text if nothing is seen. Raises ReadError.
+) -> str | None:
+    """Return what the test of these files would write, or None if nothing is seen. Raises ReadError.
 
     `are_newer` answers whether files may have changed since the start of the program. For a container,
     `find_host_path` translates the paths in them; it returns nothing for one that is not mounted.
@@ -78,7 +78,7 @@ async def describe_side_effect(
     if unclear and await are_newer(unclear):
         return f"its test might create a log that {unclear[0]} names"
     if find_host_path or not re.search(r"\bevents\s*(\{|$)", result.stdout, re.MULTILINE):
-        return ""
+        return None
     folders = [path for path, name in name_by_output.items() if name.endswith("_path")]
     return await _describe_new_owner(commands, result.stdout, folders)
 
@@ -94,11 +94,11 @@ async def _look_for_outputs(commands: CommandRunner, paths: Sequence[str]) -> tu
     return missing.splitlines(), hidden.splitlines()
 
 
-async def _describe_new_owner(commands: CommandRunner, lines: str, folders: Sequence[str]) -> str:
+async def _describe_new_owner(commands: CommandRunner, lines: str, folders: Sequence[str]) -> str | None:
     owners = DEFAULT_USER_BY_FOLDER
     if user := USER_PATTERN.search(lines):
         owners = dict.fromkeys([*owners, *folders], user[1])
     elif "client_body_temp_path" in lines:
-        return ""
+        return None
     found = await commands.run(["sh", "-c", FIND_FOREIGN_SCRIPT, "sh", *(w for pair in owners.items() for w in pair)])
-    return next((f"its test would give {line}" for line in found.stdout.splitlines()), "")
+    return next((f"its test would give {line}" for line in found.stdout.splitlines()), None)

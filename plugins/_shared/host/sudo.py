@@ -170,9 +170,11 @@ class SudoEnvironment(Immutable):
     """A part of that path, or of one in the arguments, that a user other than root can change."""
 
     @property
-    def risk(self) -> str:
-        """Why the rule would allow more than it says; empty: it does not."""
-        return self.changeable_path and f"users other than root can change {clean(self.changeable_path)}"
+    def risk(self) -> str | None:
+        """Why the rule would allow more than it says; None: it does not."""
+        if not self.changeable_path:
+            return None
+        return f"users other than root can change {clean(self.changeable_path)}"
 
     @property
     def is_sudo_rs(self) -> bool:
@@ -184,11 +186,11 @@ class SudoEnvironment(Immutable):
         user = self.user.replace("\\", "\\\\")
         return user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
 
-    def find_unsupported_argument(self, arguments: Sequence[str]) -> str:
-        """Why this sudo has no rule for exactly these arguments, with the fix; empty: it has one."""
+    def find_unsupported_argument(self, arguments: Sequence[str]) -> str | None:
+        """Why this sudo has no rule for exactly these arguments, with the fix; None: it has one."""
         unsupported = [argument for argument in arguments if SUDO_RS_UNSUPPORTED_PATTERN.search(argument)]
         if not (self.is_sudo_rs and unsupported):
-            return ""
+            return None
         return (
             f"sudo-rs cannot allow the argument {clean(unsupported[0])!r}, which is empty or has a space or wildcard: "
             "use a name without them, or put the command into a script that only root can change"
@@ -321,8 +323,8 @@ async def _make_permission(reader: FactReader, host: str, command: SudoCommand, 
         return await add_warning_if_installed(reader, host, command, place, risk, fix)
     if command.is_unwanted:
         return place
-    if not command.takes_more_arguments and (problem := environment.find_unsupported_argument(command.argv[1:])):
-        return replace(place, problem=f"no rule for `{shlex.join(command.argv)}`: {problem}")
+    if not command.takes_more_arguments and (cause := environment.find_unsupported_argument(command.argv[1:])):
+        return replace(place, problem=f"no rule for `{shlex.join(command.argv)}`: {cause}")
     line = environment.format_sudoers_line(command.argv[1:], command.arguments_regex, command.run_as)
     if command.takes_more_arguments:
         line = environment.format_open_line(command.argv[1:])
@@ -369,10 +371,12 @@ async def make_terminal_line(reader: FactReader) -> str:
     return f"Defaults:{environment.quoted_user if environment else 'USER'} !requiretty"
 
 
-async def make_sudoers_line(reader: FactReader, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
-    """Return the line for sudoers that allows a command; empty if sudo or the program is missing. Raises ReadError."""
+async def make_sudoers_line(
+    reader: FactReader, argv: Sequence[str], pattern: str = "", run_as: str = "root"
+) -> str | None:
+    """Return the line for sudoers that allows a command; None if sudo or the program is missing. Raises ReadError."""
     environment = await read_sudo_environment(reader, SudoCommand(argv, checks_paths=False))
-    return environment.format_sudoers_line(argv[1:], pattern, run_as) if environment else ""
+    return environment.format_sudoers_line(argv[1:], pattern, run_as) if environment else None
 
 
 async def list_read_commands(reader: FactReader, argv: Sequence[str], path: str) -> list[SudoCommand]:

@@ -104,8 +104,8 @@ class TextFile(api.Immutable):
             raise api.Refused(api.Reason(problem, api.ReasonCode.CONFIGURATION, fix="save the file as UTF-8"))
         return text
 
-    async def find_write_problem(self) -> str:
-        """Why the file cannot be replaced, from a dry run; empty: it can."""
+    async def find_write_problem(self) -> str | None:
+        """Why the file cannot be replaced, from a dry run; None: it can."""
         try:
             target, _, is_read_only = await api.run_together(self._resolve_path(), self.read(), self._is_read_only())
             if is_read_only:
@@ -118,7 +118,7 @@ class TextFile(api.Immutable):
                 return api.Reason(f"'{shlex.join(argv)}' failed: this user has no write permission", fix=fix)
         except api.Refused as problem:
             return str(problem)
-        return ""
+        return None
 
     async def replace(self, before: str, after: str, validate: Validator | None = None) -> None:
         """Replace the text if it is still `before` and `validate` returns no error for the new file.
@@ -244,12 +244,12 @@ class TextFile(api.Immutable):
         except api.ShellError as problem:  # the file itself stays as it is
             raise api.Refused(str(problem)) from None
 
-    async def _find_sudo_problem(self, target: str) -> str:
+    async def _find_sudo_problem(self, target: str) -> str | None:
         denied = await sudo.find_denied_command(
             self.commands, _list_write_commands(target, _name_copies(target, ROOT_FOLDER))
         )
         if not denied:
-            return ""
+            return None
         rule = await sudo.make_sudoers_line(self.commands, denied[0]) or sudo.format_sudoers_rule(denied[0])
         return api.Reason(f"sudo requires a password for '{shlex.join(denied[0])}'", fix=f"add `{rule}` to sudoers")
 

@@ -36,9 +36,9 @@ class Statement(Immutable):
         return self.words[0][0] if self.words else ""
 
     @property
-    def include_pattern(self) -> str:
-        """The files that an `include` names; empty for any other directive."""
-        return self.words[1][0] if self.name == "include" and len(self.words) > 1 else ""
+    def include_pattern(self) -> str | None:
+        """The files that an `include` names; None for any other directive."""
+        return self.words[1][0] if self.name == "include" and len(self.words) > 1 else None
 
 
 def parse_statements(file: str, text: str) -> Iterator[Statement]:

@@ -20,7 +20,7 @@ HOST = "the host"
 
 
 def list_limit_clues(report: Report, units: Sequence[Unit]) -> Iterator[Clue]:
-    rows: list[tuple[str, Resource | None, str]] = []
+    rows: list[tuple[str, Resource | None, str | None]] = []
     for unit in units:
         rows += [
             (unit.name, Resource.MEMORY, _describe_group_memory(report, unit.group)),
@@ -47,12 +47,12 @@ def list_limit_clues(report: Report, units: Sequence[Unit]) -> Iterator[Clue]:
             yield Clue(kind=ClueKind.RESOURCE, source="kernel", subject=name, text=f"{name} {text}", resource=resource)
 
 
-def _describe_use(used: int | None, limit: int | None, noun: str) -> str:
-    return f"uses {used} of {limit} {noun}" if used and limit and used >= limit * FULL_SHARE else ""
+def _describe_use(used: int | None, limit: int | None, noun: str) -> str | None:
+    return f"uses {used} of {limit} {noun}" if used and limit and used >= limit * FULL_SHARE else None
 
 
-def _describe_group_memory(report: Report, group: str) -> str:
-    """Describe a control group whose memory is near its limit; return an empty text for any other.
+def _describe_group_memory(report: Report, group: str) -> str | None:
+    """Describe a control group whose memory is near its limit; return None for any other.
 
     Cached files do not count: they fill every limit, and are freed when a program needs the memory.
     """
@@ -64,21 +64,21 @@ def _describe_group_memory(report: Report, group: str) -> str:
     threshold = report.find_group_number(group, "memory.high:")
     if threshold and used >= threshold * FULL_SHARE:
         return f"uses {format_size(used)} of memory; it is throttled at {format_size(threshold)}"
-    return ""
+    return None
 
 
-def _describe_host_memory(report: Report) -> str:
+def _describe_host_memory(report: Report) -> str | None:
     total_kib = report.find_number("kernel", "/proc/meminfo:MemTotal:")
     available_kib = report.find_number("kernel", "/proc/meminfo:MemAvailable:")
     if not total_kib or available_kib is None or available_kib > total_kib * MIN_AVAILABLE_MEMORY_SHARE:
-        return ""
+        return None
     largest = max(parse_processes(report, "after"), key=lambda process: process.memory_pages, default=None)
     text = f"has {format_size(available_kib * 1024)} of memory left"
     return f"{text}; largest process: {largest.name}" if largest else text
 
 
-def _describe_open_files(report: Report, unit: Unit) -> str:
-    """Describe a unit with a process near its limit of open files; return an empty text for any other.
+def _describe_open_files(report: Report, unit: Unit) -> str | None:
+    """Describe a unit with a process near its limit of open files; return None for any other.
 
     Before Linux 6.2, only the TCP connections of a unit with one process can be counted.
     """
@@ -90,7 +90,7 @@ def _describe_open_files(report: Report, unit: Unit) -> str:
         count = int(counts.get(process.pid, 0)) or known_minimum
         if text := _describe_use(count, int(limits.get(process.pid, 0)), "open files"):
             return text
-    return ""
+    return None
 
 
 def _find_cpu_quota(report: Report, group: str) -> float | None:
@@ -99,7 +99,7 @@ def _find_cpu_quota(report: Report, group: str) -> float | None:
     return quota / period if quota and period else None
 
 
-def _describe_throttling(report: Report, group: str) -> str:
+def _describe_throttling(report: Report, group: str) -> str | None:
     def measure(counter: str) -> int:
         before = report.find_group_number(group, f"cpu.stat:{counter}", "throttling-before")
         after = report.find_group_number(group, f"cpu.stat:{counter}", "throttling-after")
@@ -108,11 +108,11 @@ def _describe_throttling(report: Report, group: str) -> str:
     quota = _find_cpu_quota(report, group)
     if quota and measure("nr_throttled") >= max(MIN_THROTTLED_PERIODS, measure("nr_periods") * DOMINANT_SHARE):
         return f"is throttled by its CPU quota of {quota:.0%}"
-    return ""
+    return None
 
 
-def _describe_busy_host(report: Report, units: Sequence[Unit]) -> str:
-    """Describe another program that keeps the host's CPUs busy; return an empty text if none does.
+def _describe_busy_host(report: Report, units: Sequence[Unit]) -> str | None:
+    """Describe another program that keeps the host's CPUs busy; return None if none does.
 
     Only the host's own processes count: in a container, the load and /proc/stat include its neighbours.
     """
@@ -121,15 +121,15 @@ def _describe_busy_host(report: Report, units: Sequence[Unit]) -> str:
     ]
     cpus = report.find_number("cpus", "")
     if not cpus or len(times) != 2 or times[1] <= times[0]:
-        return ""
+        return None
     capacity = min(cpus, _find_cpu_quota(report, "") or cpus) * (times[1] - times[0]) * TICKS_PER_S
     before = {process.pid: process.cpu_ticks for process in parse_processes(report, "before")}
     ticks: Counter[str] = Counter()
     for process in parse_processes(report, "after"):
         ticks[process.name] += process.cpu_ticks - before.get(process.pid, process.cpu_ticks)
     if ticks.total() < capacity * BUSY_CPU_SHARE:
-        return ""
+        return None
     name, used = ticks.most_common(1)[0]
     if used < capacity * DOMINANT_SHARE or any(process.name == name for unit in units for process in unit.processes):
-        return ""
+        return None
     return f"is busy: {name} uses {min(used / capacity, 1):.0%} of its CPU time"

@@ -153,12 +153,12 @@ def _describe_restarts(unit: Unit, failure: Failure) -> str:
     return "; it runs again" if unit.is_active else ""
 
 
-def _describe_suspension(report: Report, unit: Unit, suspended_before: set[str]) -> str:
+def _describe_suspension(report: Report, unit: Unit, suspended_before: set[str]) -> str | None:
     if unit.group and report.find_group_number(unit.group, "cgroup.events:frozen"):
         return f"{unit.name} is frozen"
     count = sum(process.is_suspended and process.pid in suspended_before for process in unit.processes)
     if count == 0:
-        return ""
+        return None
     if count == len(unit.processes):
         return f"{unit.name} is suspended"
     return f"{unit.name} has {pluralize(count, 'suspended process', 'suspended processes')}"

@@ -80,9 +80,9 @@ class LinuxBoot:
         running, _, installed = (await self._commands.read(["sh", "-c", KERNELS_SCRIPT])).partition("\n")
         return Kernels(running=running, next=choose_next_kernel(running, installed.split()))
 
-    async def find_reboot_reason(self) -> str:
+    async def find_reboot_reason(self) -> str | None:
         marks = (await self._commands.read(["sh", "-c", REBOOT_MARK_SCRIPT])).split()
-        return f"an update has created {marks[0]}" if marks else ""
+        return f"an update has created {marks[0]}" if marks else None
 
     async def read_file_stamp(self, paths: Sequence[str]) -> str:
         return await self._commands.read(["sh", "-c", FILE_STAMP_SCRIPT, "sh", *self._list_patterns(paths)])

@@ -53,37 +53,37 @@ def judge_line(point: str, line: Mount, present: Mount | None) -> api.Verificati
     return api.Verification(True, f"{point} is in /etc/fstab")
 
 
-def find_mount_error(line: Mount, present: Mount | None) -> str:
-    """Why the mount would fail; empty if that is not proved."""
+def find_mount_error(line: Mount, present: Mount | None) -> str | None:
+    """Why the mount would fail; None if that is not proved."""
     if line.device == MISSING_DEVICE:
         return "its device does not exist"
     if present and line.has_device and line.device == present.device and not _suits_type(line, present.file_system):
         return f"its line has the type {line.file_system}, and its device has {present.file_system}"
-    return ""
+    return None
 
 
-def find_doubt(line: Mount, present: Mount | None) -> str:
-    """Why the mount might fail; empty if nothing suggests that."""
+def find_doubt(line: Mount, present: Mount | None) -> str | None:
+    """Why the mount might fail; None if nothing suggests that."""
     if line.device == UNKNOWN_DEVICE:
         return "its device cannot be looked up"
     if line.may_stay_locked:
         return "it is encrypted, and /etc/crypttab has no line that unlocks it with a key"
     if not line.has_device:
-        return ""
+        return None
     if present is None or not present.has_device or _has_other_device(line, present):
         return "its device is not seen to be mounted now, so its type and options are untried"
     untried = [option for option in line.options if option not in present.options and not _is_usual(option)]
-    return f"its option {untried[0]} is not in use now, and may be invalid" if untried else ""
+    return f"its option {untried[0]} is not in use now, and may be invalid" if untried else None
 
 
-def _find_difference(line: Mount, present: Mount | None) -> str:
+def _find_difference(line: Mount, present: Mount | None) -> str | None:
     if present is None:
         return "is not mounted now: a mount at boot would hide the files that are in use"
     if _has_other_device(line, present):
         return f"with {line.device}, while {present.device} is mounted now"
     if "ro" in line.options and "rw" in present.options:
         return "as read-only, while it is writable now"
-    return ""
+    return None
 
 
 def _has_other_device(line: Mount, present: Mount) -> bool:

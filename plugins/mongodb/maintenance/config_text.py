@@ -33,8 +33,8 @@ class StoredSetting(Immutable):
         replace_setting(text, self.name, 1)  # refuses a layout that cannot be edited
         return read_setting(text, self.name)
 
-    async def find_write_problem(self) -> str:
-        """Return why the setting cannot be written, or an empty text if it can."""
+    async def find_write_problem(self) -> str | None:
+        """Return why the setting cannot be written, or None if it can."""
         return self._explain_owner(await self.file.read()) or await self.file.find_write_problem()
 
     async def write(self, value: float | None) -> None:

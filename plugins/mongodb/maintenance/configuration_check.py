@@ -157,8 +157,8 @@ class _NextStart:
         is_loaded = file.setting not in self._differences and file.age_s >= self._status.get("uptime", float("inf"))
         return file.kind.has_credentials and not is_loaded
 
-    async def _describe_data_move(self) -> str:
-        """Describe how the next start would use another data directory; return an empty text if it would not.
+    async def _describe_data_move(self) -> str | None:
+        """Describe how the next start would use another data directory; return None if it would not.
 
         While the member is down, another directory is right if the data was moved there.
         """
@@ -166,16 +166,16 @@ class _NextStart:
         written = posixpath.normpath(self._written[DATA_PATH])
         used = posixpath.normpath(self._running[DATA_PATH] if self._running else host.data_path or written)
         if written == used:
-            return ""
+            return None
         if self._running:
             real = await resolve_paths(host, (used, written))
             is_same = real.get(used, used) == real.get(written, written)
-            return "" if is_same else describe_difference(DATA_PATH, self._written, self._running)
+            return None if is_same else describe_difference(DATA_PATH, self._written, self._running)
         directory = self._reader.unit.directory if self._reader.unit else "/"
         paths = [posixpath.join(directory, path, LAYOUT_FILE) for path in (used, written)]
         old, new = await self._reader.read([NamedFile(DATA_PATH, FileKind.LAYOUT, path) for path in paths])
         is_left_behind = old.status and new.is_missing
-        return f"{DATA_PATH} is {api.clean(written)}, but the data is in {used}" if is_left_behind else ""
+        return f"{DATA_PATH} is {api.clean(written)}, but the data is in {used}" if is_left_behind else None
 
     async def _find_credential_defects(self, files: Sequence[NamedFile]) -> list[str]:
         new = [file for file in files if self._is_new_credential(file)]

@@ -61,7 +61,7 @@ async def list_mongod_sudo_permissions(host: MemberHost, pid: int, config_path: 
         owner = await host.find_sudo_user_for_process(pid)
         owner_risk = await _find_owner_risk(host, owner)
         shell = [sudo.SudoCommand(SHELL_STDIN_COMMAND, run_as=owner)] if owner else []
-        permissions = await _make_permissions(host, SHELL_SUDO_RULES, shell, owner_risk)
+        permissions = await _make_permissions(host, SHELL_SUDO_RULES, shell, owner_risk or "")
         if config_path and (edits := await (await host.open_file(config_path)).list_sudo_commands()):
             # The file decides which files mongod overwrites.
             risk = owner_risk or await _find_file_risk(host, config_path)
@@ -100,13 +100,13 @@ async def _find_file_risk(host: MemberHost, path: str) -> str:
     return describe_failure(result) if result.status else ""
 
 
-async def _find_owner_risk(host: MemberHost, owner: str) -> str:
-    """Why the user of a mongod is root, or can become root; empty if it is not, or if it needs no sudo."""
+async def _find_owner_risk(host: MemberHost, owner: str) -> str | None:
+    """Why the user of a mongod is root, or can become root; None if it is not, or if it needs no sudo."""
     if not owner:
-        return ""
+        return None
     groups = ROOT_EQUIVALENT_GROUPS.intersection((await host.run(("id", "-Gn", "--", owner))).stdout.split())
     if owner != "root" and not groups:
-        return ""
+        return None
     user = owner if owner == "root" else f"{owner} of the group {min(groups)}"
     return f"mongod runs as {user}, so the rules would give root access: give it a user of its own"
 

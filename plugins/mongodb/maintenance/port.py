@@ -221,7 +221,7 @@ class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
         try:
             setting = await self._open_setting(member, process, RETENTION_SETTING)
             facts = replace(facts, config_path=setting.file.path, configured_retention_hours=await setting.read())
-            return replace(facts, config_problem=await setting.find_write_problem())
+            return replace(facts, config_problem=await setting.find_write_problem() or "")
         except api.Refused as problem:
             return replace(facts, config_problem=str(problem))
 
@@ -240,7 +240,7 @@ class MaintenanceMixin(RunningOperationsMixin, ShutdownWaitMixin):
             stored_bytes = int(stored_gib * 1024) * MIB if stored_gib else None  # as mongod rounds it
             facts = replace(facts, config_path=setting.file.path, configured_bytes=stored_bytes)
             await self._access.require_privilege(member, "setParameter")
-            return replace(facts, resize_problem=await setting.find_write_problem())
+            return replace(facts, resize_problem=await setting.find_write_problem() or "")
         except api.Refused as problem:
             return replace(facts, resize_problem=str(problem))
 

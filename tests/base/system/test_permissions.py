@@ -24,7 +24,7 @@ def file(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("mode", [0o600, 0o644, 0o664, 0o640])
 def test_files_of_an_owner_and_a_group_are_accepted(file: Path, mode: int) -> None:
     file.chmod(mode)
-    assert describe_world_writable_risk(file) == ""
+    assert describe_world_writable_risk(file) is None
 
 
 def test_a_file_that_everybody_can_write_is_reported_with_the_fix(file: Path) -> None:
@@ -36,14 +36,14 @@ def test_a_file_that_everybody_can_write_is_reported_with_the_fix(file: Path) ->
 def test_a_folder_in_which_everybody_can_replace_files_is_reported(file: Path, mode: int, secure: bool) -> None:
     file.parent.chmod(mode)
     fix = f"every user of this machine can replace it. Run `chmod o-w {file.parent}`"
-    assert describe_world_writable_risk(file) == ("" if secure else fix)
+    assert describe_world_writable_risk(file) == (None if secure else fix)
 
 
 def test_a_link_is_as_secure_as_its_own_folder_and_its_target(file: Path, tmp_path: Path) -> None:
     link = tmp_path / "links" / "link"
     link.parent.mkdir()
     link.symlink_to(file)
-    assert describe_world_writable_risk(link) == ""
+    assert describe_world_writable_risk(link) is None
     link.parent.chmod(0o777)
     assert f"chmod o-w {link.parent}" in describe_world_writable_risk(link)
     link.parent.chmod(0o755)

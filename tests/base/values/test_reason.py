@@ -31,7 +31,7 @@ async def test_the_code_of_a_plugin_reaches_the_snapshot(
     monkeypatch.setitem(HEALTH_REASONS, Health.DOWN, reason)
     async with memory_session(tmp_path) as (session, world):
         world.kill("db3")
-        assert find_login_refusal((await session.refresh()).replica_set) == (reason if refused else "")
+        assert find_login_refusal((await session.refresh()).replica_set) == (reason if refused else None)
 
 
 def test_the_code_survives_an_exception_and_the_masking_of_secrets() -> None:

@@ -15,6 +15,6 @@ def test_a_rollback_that_would_stop_writes_is_named() -> None:
         proof=HasServiceState("db2", ServiceState.RUNNING),
         undo=StartOrStopService("db2", "stop"),
     )
-    assert predict_rollback_outage(calm(), [started]) == ""
+    assert predict_rollback_outage(calm(), [started]) is None
     lost = with_member(calm(), "db3", health=Health.DOWN, state=MemberState.DOWN)
     assert predict_rollback_outage(lost, [started]) == "to roll back 'start the service of db2' would stop writes"

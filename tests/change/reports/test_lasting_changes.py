@@ -97,13 +97,13 @@ def test_a_change_that_was_stopped_is_shown_while_it_can_be_resumed() -> None:
     ("action", "target", "step", "outcome", "left"),
     [
         ("restart", "db3", 1, Outcome.PARTIAL, f"db3 stays stopped {RESUME_HINT}"),
-        ("restart", "db3", 2, Outcome.DONE, ""),
+        ("restart", "db3", 2, Outcome.DONE, None),
         ("maint", "app2", 1, Outcome.PARTIAL, f"app2 stays drained {RESUME_HINT}"),
         ("add-server", "app4", 1, Outcome.PARTIAL, f"Add app4 to the backends: incomplete {RESUME_HINT}"),
     ],
 )
 async def test_a_run_that_is_stopped_shows_what_it_leaves(
-    tmp_path: Path, action: str, target: str, step: int, outcome: Outcome, left: str
+    tmp_path: Path, action: str, target: str, step: int, outcome: Outcome, left: str | None
 ) -> None:
     async with memory_session(tmp_path) as (session, _):
         await session.refresh(target)

@@ -17,7 +17,7 @@ from tests.tui.fakes import StillSession
 pytestmark = pytest.mark.virtual_time
 
 
-def explain(before: Snapshot, now: Snapshot, action: str, target: str) -> str:
+def explain(before: Snapshot, now: Snapshot, action: str, target: str) -> str | None:
     session = StillSession(before)
     shown = ShownPlan(session, partial(session.make_plan, action, target))
     session.picture = now
@@ -31,7 +31,7 @@ async def test_the_node_that_went_down_is_named() -> None:
 
 
 async def test_a_first_reading_is_no_change() -> None:
-    assert explain(with_node(calm(), "db1", size=None), calm(), "restart", "db1") == ""
+    assert explain(with_node(calm(), "db1", size=None), calm(), "restart", "db1") is None
 
 
 @pytest.mark.parametrize(("size", "text"), [(Size(cpus=1.0), "has changed"), (None, "can no longer be read")])

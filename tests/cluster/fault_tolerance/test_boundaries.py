@@ -182,7 +182,8 @@ def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> N
         with_default(primary_lost(), 4).replica_set,
         with_default(CALM, 3).replica_set,
     )
-    assert [explain_unmet_concern(replica_set)[:11] for replica_set in sets] == ["the default", "", "", ""]
+    first, *others = map(explain_unmet_concern, sets)
+    assert (first[:11], others) == ("the default", [None, None, None])
     assert [measure_quorum(replica_set).can_acknowledge_writes for replica_set in sets] == [False, None, None, True]
 
 

@@ -110,7 +110,7 @@ def test_a_freeze_does_not_hide_other_reasons() -> None:
 def test_who_can_be_elected_across_broken_links(snapshot: Snapshot, electable: str, primary: str) -> None:
     replica_set = replace(snapshot.replica_set)
     assert (join(list_electable_members(replica_set)), predict_primary(replica_set).name) == (electable, primary)
-    assert reachability.describe_network_partition(replica_set) == ""
+    assert reachability.describe_network_partition(replica_set) is None
 
 
 def test_a_link_is_broken_only_between_running_members_that_both_report() -> None:

@@ -33,8 +33,8 @@ def copy_set(snapshot: Snapshot, **changes: Any) -> ReplicaSet:
 @pytest.mark.parametrize(
     ("snapshot", "blocking"),
     [
-        (CALM, ""),
-        (DB2_LOCKED, ""),
+        (CALM, None),
+        (DB2_LOCKED, None),
         (with_locks(CALM, "db1"), "db1"),
         (with_locks(FIVE, "db1", "db2"), "db1 and db2"),
         (with_locks(CALM, "db2", "db3"), "db2 and db3"),
@@ -44,12 +44,12 @@ def copy_set(snapshot: Snapshot, **changes: Any) -> ReplicaSet:
         (vary(DB2_LOCKED, "db3", configured=False), "db2"),
         (with_locks(ARBITER, "db2"), "db2"),
         (with_locks(WITH_NON_VOTER, "db2", "db3"), "db2 and db3"),
-        (vary(DB2_LOCKED, "db2 db3", health=DOWN), ""),
-        (with_locks(FIVE, "db2"), ""),
+        (vary(DB2_LOCKED, "db2 db3", health=DOWN), None),
+        (with_locks(FIVE, "db2"), None),
     ],
 )
-def test_a_backup_lock_is_named_only_if_majority_writes_wait_for_it(snapshot: Snapshot, blocking: str) -> None:
-    assert describe_blocking_locks(snapshot.replica_set).removeprefix("a backup has locked ") == blocking
+def test_a_backup_lock_is_named_only_if_majority_writes_wait_for_it(snapshot: Snapshot, blocking: str | None) -> None:
+    assert describe_blocking_locks(snapshot.replica_set) == (blocking and f"a backup has locked {blocking}")
 
 
 def test_a_locked_primary_sends_no_writes() -> None:

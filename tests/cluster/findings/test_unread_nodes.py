@@ -37,10 +37,10 @@ def test_servers_are_counted_only_if_the_load_balancers_were_read(health: Health
 
 @pytest.mark.parametrize(
     ("on_holder", "on_standby", "working"),
-    [({}, {}, ""), ({"fault": "HTTP 503"}, {}, "lb2"), ({"reason": "it fails"}, {"reason": "it fails"}, "")],
+    [({}, {}, None), ({"fault": "HTTP 503"}, {}, "lb2"), ({"reason": "it fails"}, {"reason": "it fails"}, None)],
     ids=["tested before the fault", "only the holder fails", "both fail"],
 )
-def test_a_standby_must_do_better_in_the_same_test(on_holder: dict, on_standby: dict, working: str) -> None:
+def test_a_standby_must_do_better_in_the_same_test(on_holder: dict, on_standby: dict, working: str | None) -> None:
     snapshot = with_traffic(calm())
     for name, held, result in (("lb1", ADDRESSES, on_holder), ("lb2", (), on_standby)):
         status = FailoverStatus(node=name, state=ServiceState.RUNNING, addresses=ADDRESSES, held_addresses=held)
@@ -54,7 +54,7 @@ def test_a_load_balancer_whose_probe_fails_is_no_proof_against_the_other() -> No
     snapshot = with_traffic(calm())
     probe = Probe(name="second", balancer="lb2", result=SuccessState.NO, failure=ProbeFailure.ERROR)
     assert find_working_balancer("lb1/app", snapshot) == "lb2"
-    assert find_working_balancer("lb1/app", replace(snapshot, probes=(probe,))) == ""
+    assert find_working_balancer("lb1/app", replace(snapshot, probes=(probe,))) is None
 
 
 @pytest.mark.parametrize("is_holder", [True, False])

@@ -26,7 +26,7 @@ def add_running_step_down(snapshot: Snapshot, ago_s: float) -> Snapshot:
 def test_a_backup_lock_blocks_an_election_only_if_its_vote_is_needed() -> None:
     with_spare_vote = with_member(remove_primary_role(calm()), "db3", backup_lock=True)
     without_spare_vote = with_member(primary_lost(), "db3", backup_lock=True)
-    assert explain_blocked_election(with_spare_vote.replica_set) == ""
+    assert explain_blocked_election(with_spare_vote.replica_set) is None
     assert explain_blocked_election(without_spare_vote.replica_set).startswith("db3 cannot vote while locked")
 
 

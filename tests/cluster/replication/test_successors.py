@@ -33,7 +33,7 @@ def silent(age_s: float) -> tuple[tuple[str, PeerView], ...]:
 def test_a_member_is_excluded_with_the_value_and_the_limit(changes: dict[str, Any], why: str) -> None:
     candidates = {c.member: c for c in list_successors(with_member(calm(), "db2", **changes))}
     assert (candidates["db2"].is_eligible, candidates["db2"].rejection_reason) == (False, why)
-    assert (candidates["db3"].is_eligible, candidates["db3"].rejection_reason) == (True, "")
+    assert (candidates["db3"].is_eligible, candidates["db3"].rejection_reason) == (True, None)
 
 
 def test_candidates_are_ordered_by_priority_and_then_by_configuration() -> None:

@@ -153,7 +153,7 @@ def test_a_member_that_reports_another_primary_is_a_contradiction() -> None:
 def test_the_sync_source_is_shown_by_node_name() -> None:
     snapshot = with_balancer(calm(), "lb1", health=Health.DOWN)
     db1, db2, _ = snapshot.replica_set.members
-    assert (get_sync_source_name(snapshot, db1), get_sync_source_name(snapshot, db2)) == ("", "db1")
+    assert (get_sync_source_name(snapshot, db1), get_sync_source_name(snapshot, db2)) == (None, "db1")
 
 
 @pytest.mark.parametrize(

@@ -71,7 +71,7 @@ def log(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.Monk
 
 async def test_each_new_answer_is_counted_once(log: Path) -> None:
     counter = await start_counter(log)
-    assert (counter.problem, counter.totals.answered) == ("", 0)
+    assert (counter.problem, counter.totals.answered) == (None, 0)
     same = make_line()
     append(log, same, same, *map(make_line, (101, 302, 404, 499, 500, 502)))
     await counter.read()
@@ -99,7 +99,7 @@ async def test_a_rotation_repeats_nothing(log: Path, is_renamed: bool) -> None:
     await counter.read()
     append(log, make_line(), make_line())
     await counter.read()
-    assert (counter.problem, counter.totals) == ("", api.Traffic(succeeded=2))
+    assert (counter.problem, counter.totals) == (None, api.Traffic(succeeded=2))
 
 
 async def test_a_log_that_returns_brings_no_old_errors(log: Path) -> None:
@@ -109,7 +109,7 @@ async def test_a_log_that_returns_brings_no_old_errors(log: Path) -> None:
     assert "No such file" in counter.problem or "cannot open" in counter.problem
     log.with_suffix(".1").rename(log)
     await counter.read()
-    assert (counter.problem, counter.totals.answered) == ("", 0)
+    assert (counter.problem, counter.totals.answered) == (None, 0)
 
 
 async def test_the_lines_of_a_slow_buffer_are_never_counted(log: Path) -> None:
@@ -123,7 +123,7 @@ async def test_the_lines_of_a_slow_buffer_are_never_counted(log: Path) -> None:
     assert ("it is buffered" in counter.problem, counter.totals.answered) == (True, 0)
     append(log, make_line())
     await counter.read()
-    assert (counter.problem, counter.totals) == ("", api.Traffic(succeeded=1))
+    assert (counter.problem, counter.totals) == (None, api.Traffic(succeeded=1))
 
 
 @pytest.mark.parametrize(

@@ -256,9 +256,9 @@ def test_a_lost_answer_to_a_step_down_is_never_a_failure(error: BaseException, k
 
 @pytest.mark.parametrize(
     ("wire", "series"),
-    [(9, "4.4"), (13, "5.0"), (17, "6.0"), (24, "7.3"), (25, "8.0"), (26, "8.1"), (29, "9.0"), (99, "")],
+    [(9, "4.4"), (13, "5.0"), (17, "6.0"), (24, "7.3"), (25, "8.0"), (26, "8.1"), (29, "9.0"), (99, None)],
 )
-def test_the_release_is_known_by_the_protocol_without_a_login(wire: int, series: str) -> None:
+def test_the_release_is_known_by_the_protocol_without_a_login(wire: int, series: str | None) -> None:
     assert infer_release({"maxWireVersion": wire}) == series
 
 

@@ -262,7 +262,7 @@ async def test_a_reboot_starts_the_newest_kernel(tmp_path: Path, files: list[str
 
 async def test_an_update_asks_for_a_reboot(tmp_path: Path) -> None:
     host = make_host(RootedShell(tmp_path))
-    assert await host.find_reboot_reason() == ""
+    assert await host.find_reboot_reason() is None
     write_file(tmp_path / "run/reboot-required")
     assert "an update" in await host.find_reboot_reason()
 

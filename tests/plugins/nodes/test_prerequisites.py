@@ -104,21 +104,21 @@ async def test_the_key_of_a_container_is_tested_on_the_host(tmp_path: Path, name
 @pytest.mark.parametrize(
     ("text", "is_newer", "effect"),
     [
-        ("access_log off; access_log FOLDER/$host.log; error_log syslog:server=a;", True, ""),
+        ("access_log off; access_log FOLDER/$host.log; error_log syslog:server=a;", True, None),
         ("access_log logs/new.log;", True, "might create"),
         ("slowlog = FOLDER/$pool.log", True, "might create"),
-        ("slowlog = FOLDER/$pool.log", False, ""),
+        ("slowlog = FOLDER/$pool.log", False, None),
         ("proxy_temp_path FOLDER/new/;", False, "would create"),
         (f"user {os.getuid() + 1};\nevents {{}}\nproxy_cache_path FOLDER keys_zone=a:1m;", False, "would give"),
     ],
 )
-async def test_a_test_that_may_write_is_found(tmp_path: Path, text: str, is_newer: bool, effect: str) -> None:
+async def test_a_test_that_may_write_is_found(tmp_path: Path, text: str, is_newer: bool, effect: str | None) -> None:
     async def are_newer(paths: Sequence[str]) -> bool:
         return is_newer
 
     (tmp_path / "a.conf").write_text(text.replace("FOLDER", str(tmp_path)))
     found = await describe_side_effect(COMMANDS, [f"{tmp_path}/a.conf"], are_newer)
-    assert " ".join(found.split()[2:4]) == effect
+    assert (found and " ".join(found.split()[2:4])) == effect
 
 
 @pytest.mark.parametrize("comment", ["", ";"])
@@ -149,7 +149,7 @@ async def test_a_closed_folder_may_hide_a_new_log(tmp_path: Path, is_newer: bool
     (tmp_path / "logs").mkdir(0o600)
     (tmp_path / "a.conf").write_text(f"access_log {tmp_path}/logs/site/new.log;")
     found = await describe_side_effect(CommandRunner(UnprivilegedShell(), 30), [f"{tmp_path}/a.conf"], are_newer)
-    assert ("might create" in found) is is_newer
+    assert ("might create" in (found or "")) is is_newer
 
 
 @pytest.mark.parametrize(

@@ -226,11 +226,11 @@ async def test_nginx_is_read_changed_and_reloaded(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("option", "reason"),
     [
-        ("!authenticate", ""),
+        ("!authenticate", None),
         ("authenticate", "sudo does not allow this user to run '/usr/sbin/nginx -s reload' without a password"),
     ],
 )
-async def test_nginx_is_read_only_if_its_reload_needs_a_password(option: str, reason: str) -> None:
+async def test_nginx_is_read_only_if_its_reload_needs_a_password(option: str, reason: str | None) -> None:
     rules = f"Sudoers entry:\n    Options: {option}\n    Commands:\n\t/usr/sbin/nginx -s reload\n"
     host = Systemd()
     host._programs["sudo"] = lambda words: said(rules if words[2:] == ["-l"] else " ".join(words[2:]))

@@ -97,7 +97,7 @@ class Host:
         assert (view.reason, view.forbidden, view.routers[0].priority) == ("", "", 150)
         changed_at_s = (await self.nginx.read()).changed_at_s
         assert changed_at_s == {str(self.path): pytest.approx(self.path.stat().st_ctime, abs=1)}
-        assert await self.file.find_write_problem() == ""
+        assert await self.file.find_write_problem() is None
         await self.file.replace(CONFIG, "# new\n")
         assert self.path.read_text() == "# new\n"
 
@@ -154,7 +154,7 @@ async def test_a_dry_run_names_the_missing_rule_and_the_rules_fit_both_sudos(fol
     rules = await Host(folder, make_shell(folder)).print_rules()
     shell = make_shell(folder, "sudo-rs")
     shell.install(rules)
-    assert await Host(folder, shell).file.find_write_problem() == ""
+    assert await Host(folder, shell).file.find_write_problem() is None
     shell.install("\n".join(line for line in rules.splitlines() if "/truncate " not in line))
     assert "NOPASSWD: /usr/bin/truncate --reference" in await Host(folder, shell).file.find_write_problem()
 

@@ -161,7 +161,7 @@ async def test_a_file_that_is_not_there_is_told(disk: Disk) -> None:
 
 
 async def test_the_dry_run_says_yes_and_leaves_nothing(disk: Disk) -> None:
-    assert await file(disk).find_write_problem() == ""
+    assert await file(disk).find_write_problem() is None
     assert disk.names() == ["app.conf"]
 
 

@@ -55,7 +55,7 @@ async def test_files_and_logs_of_root_can_be_used(sudo_host: SudoHost, rules: st
     path = sudo_host.write("closed", "before\n", 0o600)
     shell = sudo_host.connect().on("lb1")
     file = TextFile("lb1", shell, str(path), sudo=True)
-    assert await file.find_write_problem() == ""
+    assert await file.find_write_problem() is None
     await file.replace("before\n", "after\n")
     logs = LogHost(shell, "lb1")
     assert (await logs.read_sudo_rules()).allows_everything

@@ -263,8 +263,8 @@ def _list_held_backend_risks(snapshot: Snapshot) -> Iterator[Risk]:
         yield Risk(RiskKind.CLIENT_HARM, harm)
 
 
-def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service_runs: bool) -> str:
-    """Return why clients may get less from this load balancer than from a peer, now or later; empty if they do not."""
+def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service_runs: bool) -> str | None:
+    """Return why clients may get less from this load balancer than from a peer, now or later; None if they do not."""
     name = own.node
     if _may_unread_peer_serve(snapshot, name):
         return f"{name} may take the clients of a load balancer that cannot be read"
@@ -275,14 +275,16 @@ def _describe_risk_of_return(snapshot: Snapshot, own: FailoverStatus, *, service
     # The start of its service proves that it answers again.
     if service_runs or find_unrepaired_fault(snapshot, name) != HEALTH_FAULT:
         return describe_missing_evidence(snapshot, name)
-    return ""
+    return None
 
 
-def _find_held_server_in_use(snapshot: Snapshot, name: str) -> str:
-    """Return a held server that still serves on the peers that have these clients; empty if none does."""
+def _find_held_server_in_use(snapshot: Snapshot, name: str) -> str | None:
+    """Return a held server that still serves on the peers that have these clients; None if none does."""
     peers = list_successor_balancers(snapshot, name)
     held = filter(None, (snapshot.find_app_server(hold.target) for hold in snapshot.holds if not hold.stopped))
-    return next((server.name for server in held if any(e.serving and e.balancer in peers for e in server.entries)), "")
+    return next(
+        (server.name for server in held if any(e.serving and e.balancer in peers for e in server.entries)), None
+    )
 
 
 def _describe_move(snapshot: Snapshot, own: FailoverStatus) -> str:

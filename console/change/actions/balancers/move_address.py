@@ -37,7 +37,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     has_fault = fault or own.drops_packets or (own.standby_result and own.standby_result.fault)
     if handover.can_preempt_address(own) or balancer.health is not Health.UP or has_fault:
         notes += (f"{own.title} stays stopped until `start {target}`: until then, {target} is no standby.",)
-        plan = replace(plan, hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True, fault=fault))
+        plan = replace(plan, hold=PlannedHold(admin_state=Admin.MAINT, service_stopped=True, fault=fault or ""))
     else:
         steps += handover.make_rejoin_steps(snapshot, own, None)
     risks = tuple(handover.list_move_risks(snapshot, own))

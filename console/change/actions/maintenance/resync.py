@@ -189,16 +189,16 @@ def _list_notes(snapshot: Snapshot, member: Member, data: DataDirectoryInfo | No
     yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
 
 
-def _suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str:
+def _suggest_after_failed_start(snapshot: Snapshot, plan: Plan) -> str | None:
     """What to add to the result if the plan could not start its member, and the others could give it a new copy."""
     name = plan.target
     member = snapshot.find_member(name)
     if plan.action == ACTION.name or not any(step.op.started_service for step in plan.steps):
-        return ""
+        return None
     if member is None or member.health is Health.UP or name not in list_data_members(snapshot):
-        return ""
+        return None
     if not check_other_data_copies(snapshot, name).ok:
-        return ""
+        return None
     return f"If its log shows damaged data, `resync {name}` copies the data from the other members"
 
 

@@ -84,13 +84,13 @@ def _is_interruption(step: Step) -> bool:
     return step.op.causes_election or bool(step.op.stopped_service or step.op.started_service)
 
 
-def _find_reconfiguration_obstacle(snapshot: Snapshot) -> str:
-    """Why no priority can be changed and recorded now; empty if one can."""
+def _find_reconfiguration_obstacle(snapshot: Snapshot) -> str | None:
+    """Why no priority can be changed and recorded now; None if one can."""
     if failed := [check for check in members.check_reconfig(snapshot.replica_set) if not check.ok]:
-        return failed[0].describe()
+        return failed[0].describe() or None
     # A start gives the priority back only when its member has caught up.
     can_write = measure_quorum(snapshot.replica_set).can_write or is_stopped_beside_arbiter(snapshot)
-    return snapshot.lease_error if can_write else "writes are not acknowledged"
+    return snapshot.lease_error or None if can_write else "writes are not acknowledged"
 
 
 def _predict_elections(snapshot: Snapshot, plan: Plan) -> Snapshot:

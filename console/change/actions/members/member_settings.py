@@ -46,15 +46,15 @@ def choose_parameters_like(config: MemberConfig) -> dict[str, ParameterValue]:
     return parameters
 
 
-def describe_special_settings(config: MemberConfig) -> str:
-    """What a successor cannot get, such as horizons, which name the old host; empty if there is nothing."""
+def describe_special_settings(config: MemberConfig) -> str | None:
+    """What a successor cannot get, such as horizons, which name the old host; None if there is nothing."""
     if config.arbiter:
         return "an arbiter"
     options = set(drop_member_id(config.options))
     with suppress(PlanError):
         given = {"priority": 1.0, "hidden": "no", "delay": 0, "tags": "", **choose_parameters_like(config)}
         options -= set(make_member_config(config.address, given).options)
-    return f"configured with {' '.join(sorted(options))}" if options else ""
+    return f"configured with {' '.join(sorted(options))}" if options else None
 
 
 def find_present_settings(snapshot: Snapshot, name: str) -> MemberConfig | None:

@@ -167,7 +167,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
 
 def _check_eligible(replica_set: ReplicaSet, candidates: list[Successor], ready_soon: list[str]) -> Check:
     eligible = [candidate.member for candidate in candidates if candidate.is_eligible]
-    reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates)
+    reasons = "; ".join(f"{c.member}: {c.rejection_reason or ''}" for c in candidates)
     none = Abridged(f"none ({reasons})", "none") if reasons else "none (there is no other member)"
     return Check(
         name="secondaries that can take over",
@@ -189,7 +189,7 @@ def _check_candidate(candidate: Successor) -> Check:
     return Check(
         name=f"candidate {candidate.member}",
         ok=candidate.is_eligible,
-        actual=Abridged(", ".join(f"{p.name} {p.value}" for p in candidate.criteria), candidate.rejection_reason),
+        actual=Abridged(", ".join(f"{p.name} {p.value}" for p in candidate.criteria), candidate.rejection_reason or ""),
         expected=Abridged(", ".join(f"{p.name} {p.limit}" for p in candidate.criteria)),
         is_warning_only=True,
     )

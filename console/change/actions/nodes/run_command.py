@@ -80,9 +80,9 @@ def make_question(target: str, parameters: Mapping[str, ParameterValue]) -> Comm
     return CommandHostQuestion("" if parameters.get("place") == "console" else target)
 
 
-def find_refusal(host: CommandHost, user: str) -> str:
-    """Why the console cannot run a command as this user; empty if it can."""
-    return host.refusal or (host.root_refusal if user else "")
+def find_refusal(host: CommandHost, user: str) -> str | None:
+    """Why the console cannot run a command as this user; None if it can."""
+    return host.refusal or (host.root_refusal or None if user else None)
 
 
 def describe_work(command: Command) -> str:

@@ -197,15 +197,15 @@ def _can_backups_take_over(snapshot: Snapshot, key: BackendKey, others: list[Ser
     return bool(backups) and all(is_seen_up(s) and not is_faulty_or_full(s, entry) for s, entry in backups)
 
 
-def _describe_backups(snapshot: Snapshot, server: AppServer, pools: dict[BackendKey, list[ServerEntry]]) -> str:
-    """The backup servers that would take over in these backends; empty if a backend has none."""
+def _describe_backups(snapshot: Snapshot, server: AppServer, pools: dict[BackendKey, list[ServerEntry]]) -> str | None:
+    """The backup servers that would take over in these backends; None if a backend has none."""
     standbys = [
         list_standby_backups(snapshot, key, [pair for pair in pool if pair[0] is not server])
         for key, pool in pools.items()
     ]
     names = {backup.name for backups in standbys for backup, _ in backups}
     if not standbys or not all(standbys):
-        return ""
+        return None
     return f"only backup {inflect(len(names), 'server', 'servers')} {join_names(names)}"
 
 

@@ -219,10 +219,10 @@ def _plan_edits(
     return edits, obstacles
 
 
-def explain_unwritable(backend: Backend, server: str) -> str:
-    """Why the line of a server cannot be written; empty: it can."""
+def explain_unwritable(backend: Backend, server: str) -> str | None:
+    """Why the line of a server cannot be written; None: it can."""
     uneditable = backend.find_uneditable_line(server)
-    return uneditable.reason if uneditable else backend.refuses_lines
+    return uneditable.reason or None if uneditable else backend.refuses_lines or None
 
 
 def _find_return_obstacle(snapshot: Snapshot, entry: PoolMember) -> Obstacle | None:
@@ -231,7 +231,7 @@ def _find_return_obstacle(snapshot: Snapshot, entry: PoolMember) -> Obstacle | N
     if overruled := _find_override(backend, entry.balancer, entry.server, Admin.READY):
         return overruled
     if entry.saved and not entry.dynamic and entry.saved.predict_save(Admin.READY).admin is not Admin.READY:
-        return Obstacle(entry.balancer, entry.saved.explain_refusal(Admin.READY))
+        return Obstacle(entry.balancer, entry.saved.explain_refusal(Admin.READY) or "")
     uneditable = backend.find_uneditable_line(entry.server)
     if uneditable and uneditable.is_disabled is not False and not entry.dynamic:
         return Obstacle.from_reason(entry.balancer, uneditable.reason)
@@ -281,10 +281,10 @@ def _is_unread(reason: str) -> bool:
     return classify(reason).code in PASSING_CAUSES
 
 
-def _find_read_failure(backend: Backend) -> str:
+def _find_read_failure(backend: Backend) -> str | None:
     """Why its lines are unknown although it has a file. One of them may disable the server."""
     has_failed = not backend.written and classify(backend.refuses_lines).code is not ReasonCode.OTHER
-    return backend.refuses_lines if has_failed else ""
+    return backend.refuses_lines or None if has_failed else None
 
 
 def _find_backend(snapshot: Snapshot, entry: PoolMember | BackendServer) -> Backend:

@@ -21,8 +21,8 @@ def estimate_election_s(snapshot: Snapshot, name: str) -> float:
     return VRRP_ELECTION_INTERVAL_COUNT * max(intervals_s, default=1.0)
 
 
-def explain_missing_detour(snapshot: Snapshot, name: str) -> str:
-    """Why its addresses must not be moved unasked; empty if each host that may get them has passed its test."""
+def explain_missing_detour(snapshot: Snapshot, name: str) -> str | None:
+    """Why its addresses must not be moved unasked; None if each host that may get them has passed its test."""
     own = find_failover_status(snapshot, name)
     if own is None or not own.held_addresses:
         return f"{name} has no virtual address"
@@ -31,4 +31,4 @@ def explain_missing_detour(snapshot: Snapshot, name: str) -> str:
         result = host.standby_result if host else None
         if result is None or not result.has_passed:
             return f"test request to {successor}: {result.describe() if result else 'not checked'}"
-    return evaluate_checks(check_handover(snapshot, own), success="").message
+    return evaluate_checks(check_handover(snapshot, own), success="").message or None

@@ -111,15 +111,15 @@ class StartOrStopFailoverService(Immutable, Operation, tag="ControlFailover"):
     """
 
     @property
-    def started_failover(self) -> str:
-        return self.node if self.verb == "start" else ""
+    def started_failover(self) -> str | None:
+        return self.node if self.verb == "start" else None
 
     @property
-    def stopped_failover(self) -> str:
-        return self.node if self.verb == "stop" else ""
+    def stopped_failover(self) -> str | None:
+        return self.node if self.verb == "stop" else None
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.node
 
     @property

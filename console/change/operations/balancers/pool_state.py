@@ -113,8 +113,8 @@ def list_restore_operations(
     return changes
 
 
-def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None) -> str:
-    """Why clients would be served worse by the target than by the source; empty if they would not."""
+def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None) -> str | None:
+    """Why clients would be served worse by the target than by the source; None if they would not."""
     if target.health is not Health.UP:
         return f"{target.health}: {target.reason or 'no reason given'}"
     if blocked := next((route for route in target.facts.frontends if route.is_blocking_clients), None):
@@ -123,7 +123,7 @@ def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None
         e.backend for e in target.servers if e.serving and not e.fault and (e.check is Health.UP or not e.checked)
     }
     if source is None or source.health is not Health.UP:
-        return "" if working else "no server is in service there"
+        return None if working else "no server is in service there"
     indexes = {backend.name: _index_entries(target, backend.name) for backend in target.pools}
     failing = {entry.address for entry in source.servers if entry.fault is Fault.ERRORS}
     answering = {entry.backend for entry in target.servers if entry.serving and entry.address not in failing}
@@ -135,7 +135,7 @@ def explain_balancer_not_ready(target: BalancerView, source: BalancerView | None
             return f"no server of {other.backend} is in service there"
         if entry and entry.serving and entry.checked and (entry.check, other.check) == (Health.UNKNOWN, Health.DOWN):
             return f"it has not checked {entry.server} yet, which is down on {source.balancer}"
-    return ""
+    return None
 
 
 def find_reenabled_server(

@@ -62,8 +62,8 @@ def _check_resets(view: BalancerView) -> Iterator[Check]:
         yield Check(name=name, ok=False, actual=resets, expected="none", is_warning_only=True)
 
 
-def _describe_resets(view: BalancerView) -> str:
-    """Return how the file would change servers and weights; empty if it agrees with the running process."""
+def _describe_resets(view: BalancerView) -> str | None:
+    """Return how the file would change servers and weights; None if it agrees with the running process."""
     weighted = (entry for entry in view.servers if entry.weight and entry.written_weight not in (None, entry.weight))
     ready = (entry for entry in view.servers if entry.admin is Admin.READY)
     disabled = _find_disabled_lines(view)
@@ -73,7 +73,7 @@ def _describe_resets(view: BalancerView) -> str:
         *(f"adds {server}" for pool in view.pools for server in pool.missing),
         *(f"gives {entry.server} weight {entry.written_weight}" for entry in weighted),
     ]
-    return f"the configuration {join_names(changes)}" if changes else ""
+    return f"the configuration {join_names(changes)}" if changes else None
 
 
 def _list_reverted_changes(snapshot: Snapshot, view: BalancerView) -> Iterator[str]:

@@ -25,7 +25,7 @@ class CopyFile(Immutable, NoSnapshotEffectMixin, Operation, tag="CopyFile"):
     present_mark: str | None
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.node
 
     async def apply(self, plugins: PluginInstances) -> None:

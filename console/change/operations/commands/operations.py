@@ -17,7 +17,7 @@ class StartCommand(Immutable, NoSnapshotEffectMixin, Operation, tag="StartComman
     command: Command
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.command.node
 
     async def apply(self, plugins: PluginInstances) -> None:

@@ -28,7 +28,7 @@ class MoveDataFilesAside(Immutable, Operation, tag="MoveData"):
     is_restore: bool = field(name="back", default=False)
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.member
 
     async def apply(self, plugins: PluginInstances) -> None:
@@ -57,7 +57,7 @@ class DeleteOldData(Immutable, NoSnapshotEffectMixin, Operation, tag="DeleteOldD
     moved_at_s: int
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.member
 
     async def apply(self, plugins: PluginInstances) -> None:
@@ -96,7 +96,7 @@ class SaveOplogRetention(Immutable, NoSnapshotEffectMixin, Operation, tag="Store
     hours: float | None
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.member
 
     async def apply(self, plugins: PluginInstances) -> None:
@@ -132,7 +132,7 @@ class RotateCertificates(Immutable, NoSnapshotEffectMixin, Operation, tag="Rotat
     fingerprint: str
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.member
 
     async def apply(self, plugins: PluginInstances) -> None:

@@ -115,9 +115,9 @@ def _runs_version(member: Member, version: str) -> bool:
     return bool(wanted) and parse_version(member.version)[: len(wanted)] == wanted
 
 
-def describe_member_fault(member: Member) -> str:
-    """Why it does not work as configured, also as an arbiter or with a delay; empty if it does."""
+def describe_member_fault(member: Member) -> str | None:
+    """Why it does not work as configured, also as an arbiter or with a delay; None if it does."""
     state = check_member_state(member, HEALTHY_STATES)
     if not state.ok:
-        return state.actual
-    return "" if member.arbiter or is_caught_up(member) else "behind the Primary"
+        return state.actual or None
+    return None if member.arbiter or is_caught_up(member) else "behind the Primary"

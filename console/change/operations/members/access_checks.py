@@ -42,7 +42,7 @@ STRINGS_CHECK = Check(
     fix="name all members and the replica set there",
 )
 
-Faults = Iterable[tuple[str, str]]
+Faults = Iterable[tuple[str, str | None]]
 """Pairs of a server and the rest of a sentence about it. The text is empty without a fault."""
 Risks = Sequence[tuple[DatabaseAccess, ReplicaSet]]
 """Each server that must keep its access, with each state in which it must."""
@@ -137,15 +137,15 @@ def _predict_states(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Snaps
     for step in steps:
         snapshot = step.op.predict_snapshot(snapshot)
         preferred = _find_preferred_address(snapshot.replica_set)
-        if step.op.list_reconfigured_members() and preferred not in ("", first_preferred):
+        if step.op.list_reconfigured_members() and preferred and preferred != first_preferred:
             yield replace(snapshot, replica_set=simulate_new_primary(snapshot.replica_set, preferred))
         else:
             yield snapshot
 
 
-def _find_preferred_address(replica_set: ReplicaSet) -> str:
+def _find_preferred_address(replica_set: ReplicaSet) -> str | None:
     electable = [member for member in replica_set.members if member.electable or member.writable]
-    return max(electable, key=lambda member: (member.priority, member.writable)).address if electable else ""
+    return max(electable, key=lambda member: (member.priority, member.writable)).address if electable else None
 
 
 def _make_warning(check: Check, text: str, *, is_fault: bool) -> Check:
@@ -157,11 +157,11 @@ def _describe(faults: Faults) -> str:
     return "; ".join(f"{name_servers(servers)} {fault}" for fault, servers in group_by_fault(faults).items())
 
 
-def _describe_unread(snapshot: Snapshot, problems: Faults) -> str:
+def _describe_unread(snapshot: Snapshot, problems: Faults) -> str | None:
     """Return which servers with clients were not checked, with the first reason only; `check` lists all."""
     serving = list_servers_with_clients(snapshot)
     unread = {server: problem for server, problem in problems if problem and server in serving}
-    return f"not checked on {name_servers(list(unread))}: {next(iter(unread.values()))}" if unread else ""
+    return f"not checked on {name_servers(list(unread))}: {next(iter(unread.values()))}" if unread else None
 
 
 def _format_share(count: int, snapshot: Snapshot) -> str:

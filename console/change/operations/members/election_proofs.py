@@ -27,7 +27,9 @@ class PrimaryCanStepDown(Immutable, Proof, tag="CanHandOver"):
         needed = measure_quorum(snapshot.replica_set).write_majority
         candidates = [c for c in list_successors(snapshot) if self.successor in ("", c.member)]
         if not any(candidate.is_eligible for candidate in candidates):
-            reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates) or "there is no other member"
+            reasons = (
+                "; ".join(f"{c.member}: {c.rejection_reason or ''}" for c in candidates) or "there is no other member"
+            )
             subject = f"{self.successor} cannot" if self.successor else "no secondary can"
             return ProofResult(False, f"{subject} take over ({reasons})")
         current = list_up_to_date_members(snapshot.replica_set)

@@ -25,13 +25,13 @@ def adopt_other_members(plan: Plan, snapshot: Snapshot, plugins: PluginInstances
     return replace(plan, steps=tuple(_update_step(step, current, plugins) for step in plan.steps))
 
 
-def describe_foreign_change(step: Step, snapshot: Snapshot) -> str:
-    """How the configuration is neither that before this step nor that after it; empty if it is one of them."""
+def describe_foreign_change(step: Step, snapshot: Snapshot) -> str | None:
+    """How the configuration is neither that before this step nor that after it; None if it is one of them."""
     current = list_member_configs(snapshot.replica_set)
     if not isinstance(step.op, Reconfigure) or not difference(step.op.after, current):
-        return ""
+        return None
     mismatch = difference(step.op.before, current)
-    return mismatch and f"the configuration was changed during the wait: {mismatch}"
+    return f"the configuration was changed during the wait: {mismatch}" if mismatch else None
 
 
 def _update_step(step: Step, current: MemberConfigs, plugins: PluginInstances) -> Step:

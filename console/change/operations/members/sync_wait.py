@@ -97,10 +97,10 @@ def _evaluate_lag(member: Member) -> ProofResult:
     return ProofResult(False, f"{state}, and is catching up: about {left} left", is_advancing=True)
 
 
-def _explain_impossible(snapshot: Snapshot, member: Member, since_s: float, stale_fix: str) -> str:
+def _explain_impossible(snapshot: Snapshot, member: Member, since_s: float, stale_fix: str) -> str | None:
     name = member.name
     if since_s < RESTART_GRACE_S:
-        return ""
+        return None
     if member.too_stale:
         return f"it is too stale, as the writes that it lacks are no longer in any oplog. For a new copy, {stale_fix}"
     node = snapshot.find_node(name)
@@ -114,7 +114,7 @@ def _explain_impossible(snapshot: Snapshot, member: Member, since_s: float, stal
     if peers and not member.progress:
         fix = "Give it the key file or cluster certificate of the other members, and restart it"
         return f"it fails to authenticate with {join_names(peers)}. {fix}"
-    return ""
+    return None
 
 
 def _has_exited(snapshot: Snapshot, member: Member) -> bool:

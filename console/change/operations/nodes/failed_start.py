@@ -30,14 +30,14 @@ class ServiceExitDetector:
         self._answered_s = time.monotonic()
         self._has_run = False
 
-    def describe_exit(self, snapshot: Snapshot) -> str:
-        """The failure, if the service has exited; otherwise empty."""
+    def describe_exit(self, snapshot: Snapshot) -> str | None:
+        """The failure, if the service has exited; otherwise None."""
         node = snapshot.find_node(self._node)
         if node is None or node.service_state_age_s is None:
-            return ""
+            return None
         read_after_s = time.monotonic() - node.service_state_age_s - self._answered_s
         if read_after_s < 0:
-            return ""
+            return None
         self._has_run |= node.service_state is ServiceState.RUNNING
         is_unexplained = node.service_state is ServiceState.STOPPED and node.service_state_reason in ("", "stopped")
         grace_s = UNEXPLAINED_STARTUP_GRACE_S if is_unexplained else STARTUP_GRACE_S
@@ -46,7 +46,7 @@ class ServiceExitDetector:
         if should_run and has_exited:
             reason = node.service_state_reason or node.service_state
             return f"the service of {node.name} exited during its start ({reason})"
-        return ""
+        return None
 
 
 async def read_log_tail(plugins: PluginInstances, node: str, secrets: Collection[str]) -> list[str]:

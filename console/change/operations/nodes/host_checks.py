@@ -127,7 +127,7 @@ def list_step_inspections(steps: Sequence[Step]) -> Iterator[Question]:
     stopped = dict.fromkeys(step.op.tested_stop for step in steps)
     for node in filter(None, stopped):
         yield StopQuestion(node)
-    for node in dict.fromkeys(step.op.started_service or step.op.reloaded_service for step in steps):
+    for node in filter(None, dict.fromkeys(step.op.started_service or step.op.reloaded_service for step in steps)):
         if node and node not in stopped:
             yield StartQuestion(node)
     if query := make_access_query(steps):

@@ -21,12 +21,12 @@ class StartOrStopService(Immutable, Operation, tag="TurnService"):
     verb: Verb
 
     @property
-    def started_service(self) -> str:
-        return self.node if self.verb == "start" else ""
+    def started_service(self) -> str | None:
+        return self.node if self.verb == "start" else None
 
     @property
-    def stopped_service(self) -> str:
-        return self.node if self.verb == "stop" else ""
+    def stopped_service(self) -> str | None:
+        return self.node if self.verb == "stop" else None
 
     async def apply(self, plugins: PluginInstances) -> None:
         """Start or stop the service, and return when the service manager confirms the new state."""
@@ -49,7 +49,7 @@ class Resize(Immutable, Operation, tag="Resize"):
     size: Size
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.node
 
     async def apply(self, plugins: PluginInstances) -> None:

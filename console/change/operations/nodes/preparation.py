@@ -40,7 +40,7 @@ class NewHostMixin(NoSnapshotEffectMixin):
     node: str
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.node
 
     def list_cluster_references(self) -> tuple[object, ...]:
@@ -127,12 +127,12 @@ class TurnUnusedService(Immutable, NewHostMixin, Operation, tag="TurnUnusedServi
     """Whether the tests of a stop apply. They would fail for a configuration that the plan is about to replace."""
 
     @property
-    def tested_stop(self) -> str:
-        return self.node if self.is_tested else ""
+    def tested_stop(self) -> str | None:
+        return self.node if self.is_tested else None
 
     @property
-    def watched_service(self) -> str:
-        return self.node if self.verb == "start" else ""
+    def watched_service(self) -> str | None:
+        return self.node if self.verb == "start" else None
 
     async def apply(self, plugins: PluginInstances) -> None:
         await StartOrStopService(self.node, self.verb).apply(plugins)

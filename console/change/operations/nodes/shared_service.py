@@ -24,7 +24,7 @@ BY_HAND_FIX = "move its clients yourself, and stop the service by hand"
 
 def check_shared_services(snapshot: Snapshot, steps: Sequence[Step]) -> Iterator[Check]:
     for index, step in enumerate(steps):
-        node = snapshot.find_node(step.op.stopped_service)
+        node = snapshot.find_node(step.op.stopped_service) if step.op.stopped_service else None
         if node is None or is_service_stopped(snapshot.nodes, node):
             continue
         yield from _warn_of_possible_peers(snapshot, node)

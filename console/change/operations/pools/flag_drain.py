@@ -163,8 +163,8 @@ class DrainMonitor(FlagMonitor):
             self._logged = logged
         return logged
 
-    def _describe_arrivals(self, logged: LoggedRequests, check: CheckAnswer, quiet_s: float) -> str:
-        """Why requests may still arrive; empty if they have stopped (rule 2)."""
+    def _describe_arrivals(self, logged: LoggedRequests, check: CheckAnswer, quiet_s: float) -> str | None:
+        """Why requests may still arrive; None if they have stopped (rule 2)."""
         name = self._name
         is_quiet = logged.quiet_s >= quiet_s
         fact = f"{name} still gets requests" if logged.request_count and not is_quiet else f"{name} may get requests"
@@ -174,7 +174,7 @@ class DrainMonitor(FlagMonitor):
             cause = "the load balancer has no active check, or checks another URL"
             return f"{fact}, and no health check of {check.path} has arrived: {cause}"
         if is_quiet:
-            return ""
+            return None
         if not logged.request_count:
             return f"{name} has not yet been without requests for {quiet_s:g} s"
         cause = "the load balancer has not reacted yet, keeps sending on an old connection, or is bypassed"
@@ -204,23 +204,23 @@ class DrainMonitor(FlagMonitor):
         caveat = f"Waited {self._wait_s:g} s; {unmeasured}"
         return ProofResult(True, caveat, caveat=caveat)
 
-    def _explain_silence(self, in_flight: RequestsInFlight) -> str:
-        """What else than the flag may keep requests away; empty if nothing does (rules 3 and 4)."""
+    def _explain_silence(self, in_flight: RequestsInFlight) -> str | None:
+        """What else than the flag may keep requests away; None if nothing does (rules 3 and 4)."""
         if not self._has_series_spread and (count := in_flight.idle_connection_count):
             return f"clients may still use its {pluralize(count, 'open connection')}"
         if not self._have_peers_enough:
             return "too few clients and probes were seen on the other servers"
         if not self._has_series_spread:
             return "no probe has shown that the load balancer chooses a server for each request"
-        return ""
+        return None
 
 
 def _list_peers(snapshot: Snapshot) -> list[str]:
     return [server.name for server in snapshot.app_servers if server.is_serving][:MAX_READ_PEERS]
 
 
-def _find_check_problem(check: CheckAnswer, snapshot: Snapshot, name: str) -> str:
-    """Why the checked URL does not show the flag; empty if it does (rule 1).
+def _find_check_problem(check: CheckAnswer, snapshot: Snapshot, name: str) -> str | None:
+    """Why the checked URL does not show the flag; None if it does (rule 1).
 
     No answer is enough only from a server that does not pass its own health check either.
     """
@@ -229,4 +229,4 @@ def _find_check_problem(check: CheckAnswer, snapshot: Snapshot, name: str) -> st
         return f"{check.path} on {name} cannot be requested: {check.problem}; {SETUP_FIX}"
     if check.status not in (None, FLAGGED_STATUS):
         return f"{check.path} on {name} answers {check.status}, so its web server ignores the flag; {SETUP_FIX}"
-    return ""
+    return None

@@ -161,12 +161,12 @@ def format_backends(entries: Iterable[BackendServer]) -> str:
     return join_names(f"{balancer} ({', '.join(names)})" for balancer, names in sorted(backends.items()))
 
 
-def explain_missing_data(snapshot: Snapshot, entry: BackendServer, since_s: float) -> str:
-    """Why there is no new data on this backend; empty if there is."""
+def explain_missing_data(snapshot: Snapshot, entry: BackendServer, since_s: float) -> str | None:
+    """Why there is no new data on this backend; None if there is."""
     balancer = snapshot.find_balancer(entry.balancer)
     if balancer is None or balancer.health is not Health.UP:
         return f"{entry.balancer} cannot be read: {balancer.reason if balancer else 'not in the cluster file'}"
-    return f"no new data from {entry.balancer} yet" if is_outdated(balancer.age_s, since_s) else ""
+    return f"no new data from {entry.balancer} yet" if is_outdated(balancer.age_s, since_s) else None
 
 
 def find_fresh_pool_member(snapshot: Snapshot, entry: BackendServer, since_s: float) -> tuple[PoolMember | None, str]:

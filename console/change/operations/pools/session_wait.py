@@ -203,7 +203,7 @@ def _describe_sessions(snapshot: Snapshot, pools: Sequence[PoolMember], counts: 
 
 def _describe_new_requests(snapshot: Snapshot, pools: Sequence[PoolMember]) -> str:
     server = next(server for server in snapshot.app_servers if pools[0] in server.entries)
-    return describe_remaining_requests(server)
+    return describe_remaining_requests(server) or ""
 
 
 def _describe_workers(balancer: str, process_ids: Sequence[int]) -> str:

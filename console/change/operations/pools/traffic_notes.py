@@ -45,10 +45,10 @@ def list_return_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
     yield from _list_side_effects(returning)
 
 
-def describe_reduced_share(server: AppServer) -> str:
-    """Why a server that is ready now gets no clients or only a few; empty if it gets its share."""
+def describe_reduced_share(server: AppServer) -> str | None:
+    """Why a server that is ready now gets no clients or only a few; None if it gets its share."""
     slow = [entry for entry in server.known_pool_entries if entry.is_starting_slowly]
-    return describe_zero_weight(server) or (_describe_slow_start(server.name, slow) if slow else "")
+    return describe_zero_weight(server) or (_describe_slow_start(server.name, slow) if slow else None)
 
 
 def list_kept_connection_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
@@ -68,8 +68,8 @@ def list_kept_connection_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
         yield text if any(peer.sessions for peer in peers) else Abridged(text)
 
 
-def describe_kept_connections(snapshot: Snapshot, server: AppServer) -> str:
-    """Return a note if a returned server has far fewer sessions than its peers, because theirs last; else empty."""
+def describe_kept_connections(snapshot: Snapshot, server: AppServer) -> str | None:
+    """Return a note if a returned server has far fewer sessions than its peers, because theirs last; else None."""
     entries = []
     peers = []
     for entry in (entry for entry in server.entries if entry.serving and not entry.backup):
@@ -79,7 +79,7 @@ def describe_kept_connections(snapshot: Snapshot, server: AppServer) -> str:
             entries.append(entry)
             peers += busy
     if not entries:
-        return ""
+        return None
     counts = f"{server.name} has {pluralize(sum_sessions(entries) or 0, 'session')}, the others {sum_sessions(peers)}"
     return f"{_describe_staying(peers)}: {counts}. It gets its share only when clients reconnect."
 
@@ -102,10 +102,10 @@ def _list_balancers_that_end_connections(snapshot: Snapshot) -> set[str]:
     return {each.name for each in snapshot.balancers if each.facts.reloads_for_changes and each.facts.reload_limit}
 
 
-def describe_zero_weight(server: AppServer) -> str:
+def describe_zero_weight(server: AppServer) -> str | None:
     weightless = [entry for entry in server.known_pool_entries if entry.weight == 0]
     if not weightless:
-        return ""
+        return None
     problem = f"{server.name} gets no new clients in {join_backend_names(weightless)}, because its weight is 0"
     agent = ", unless its agent check sets the weight" if any(e.agent is not None for e in weightless) else ""
     return f"{problem}. Run `set-weight {server.name}`{agent}."

@@ -46,17 +46,17 @@ def check_no_clients_are_lost(snapshot: Snapshot, balancer: Balancer, server: Ap
     )
 
 
-def _describe_lack_of_clients(snapshot: Snapshot, balancer: Balancer) -> str:
-    """Return the evidence that this load balancer has no clients; empty unless that is known."""
+def _describe_lack_of_clients(snapshot: Snapshot, balancer: Balancer) -> str | None:
+    """Return the evidence that this load balancer has no clients; None unless that is known."""
     if has_clients(snapshot, balancer) is not False:
-        return ""
+        return None
     if holders := list_other_holders(snapshot, balancer):
         return f"none, every virtual address is on {join_names(holders, 'or')}"
     return f"none, {balancer.name} is out of service"
 
 
-def _describe_failure(snapshot: Snapshot, server: AppServer) -> str:
-    """Return the evidence that the server answers only errors, or is down and serves no client; else empty.
+def _describe_failure(snapshot: Snapshot, server: AppServer) -> str | None:
+    """Return the evidence that the server answers only errors, or is down and serves no client; else None.
 
     Silence is no evidence, because it may be the console's fault.
     """
@@ -64,7 +64,7 @@ def _describe_failure(snapshot: Snapshot, server: AppServer) -> str:
         return f"none that succeed, {server.name} answers only with errors"
     serves_clients = any(entry.serving and not entry.fault for entry in server.entries)
     is_down = server.health is Health.DOWN and is_fresh(server.age_s) and not _may_refuse_only_console(snapshot, server)
-    return f"none that succeed, {server.name} is down" if is_down and not serves_clients else ""
+    return f"none that succeed, {server.name} is down" if is_down and not serves_clients else None
 
 
 def _may_refuse_only_console(snapshot: Snapshot, server: AppServer) -> bool:

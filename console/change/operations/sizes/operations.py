@@ -34,7 +34,7 @@ class SaveCacheSize(Immutable, NoSnapshotEffectMixin, Operation, tag="StoreCache
     size_bytes: int | None
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.member
 
     async def apply(self, plugins: PluginInstances) -> None:
@@ -53,7 +53,7 @@ class GrowStorageLayer(Immutable, NoSnapshotEffectMixin, Operation, tag="GrowLay
     size_bytes: int
 
     @property
-    def used_machine(self) -> str:
+    def used_machine(self) -> str | None:
         return self.node
 
     async def apply(self, plugins: PluginInstances) -> None:

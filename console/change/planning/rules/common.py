@@ -40,11 +40,11 @@ def check_lease_takeover(holder: Lease | Holder) -> Check:
     return Check(name=name, ok=False, actual=value, expected="none", is_warning_only=True, takes_over_lease=True)
 
 
-def describe_lease_holder(snapshot: Snapshot) -> str:
-    """The change of another console that holds the lease; empty if there is none."""
+def describe_lease_holder(snapshot: Snapshot) -> str | None:
+    """The change of another console that holds the lease; None if there is none."""
     lease = snapshot.lease
     if lease is None or lease.ours:
-        return ""
+        return None
     return f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_expiry_text})"
 
 

@@ -97,8 +97,8 @@ def _find_client_risk(snapshot: Snapshot, plan: Plan) -> Risk | None:
     return Risk(RiskKind.CLIENT_HARM, f"{downtime}, and {harm}")
 
 
-def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str:
-    """Return a clause on the planned downtime that concerns this plan; empty if there is none.
+def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str | None:
+    """Return a clause on the planned downtime that concerns this plan; None if there is none.
 
     While some servers are in regular service, a downtime concerns only those that it holds, and a new server, which
     the update has left out.
@@ -108,7 +108,7 @@ def _describe_downtime(snapshot: Snapshot, plan: Plan) -> str:
         holds = [hold for hold in holds if hold.target == plan.target]
     if holds:
         return f"{holds[-1].owner} has begun a planned downtime ({holds[-1].reason})"
-    return "this may be a planned downtime, as all servers are out" if may_be_in_unread_downtime(snapshot) else ""
+    return "this may be a planned downtime, as all servers are out" if may_be_in_unread_downtime(snapshot) else None
 
 
 def _may_let_clients_in(snapshot: Snapshot, plan: Plan, op: Operation) -> bool:
@@ -119,7 +119,9 @@ def _may_let_clients_in(snapshot: Snapshot, plan: Plan, op: Operation) -> bool:
     if op.new_admin_state is Admin.DRAIN:
         server = snapshot.find_app_server(plan.target)
         return plan.effect is Effect.DRAIN and server is not None and Admin.MAINT in server.admin_states
-    loads_balancer = snapshot.find_balancer_of_service(op.started_service or op.reloaded_service) is not None
+    loaded = op.started_service or op.reloaded_service
+    loads_balancer = loaded is not None and snapshot.find_balancer_of_service(loaded) is not None
     takes_address = op.moves_virtual_address and not op.interrupts_service
-    starts_server = snapshot.unmanaged_balancer is not None and snapshot.find_server_of_service(op.started_service)
-    return op.new_admin_state is Admin.READY or loads_balancer or takes_address or bool(starts_server)
+    started_server = snapshot.find_server_of_service(op.started_service) if op.started_service else None
+    starts_server = snapshot.unmanaged_balancer is not None and started_server is not None
+    return op.new_admin_state is Admin.READY or loads_balancer or takes_address or starts_server

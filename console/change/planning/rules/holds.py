@@ -31,11 +31,11 @@ def ends_stop_by_addition(snapshot: Snapshot, plan: Plan) -> bool:
     return bool(hold and hold.stopped and plan.steps and plan.effect is Effect.ADD)
 
 
-def find_overruled_colleague(snapshot: Snapshot, plan: Plan) -> str:
-    """The other operator whose stop or hold of the target the plan ends; empty if there is none."""
+def find_overruled_colleague(snapshot: Snapshot, plan: Plan) -> str | None:
+    """The other operator whose stop or hold of the target the plan ends; None if there is none."""
     hold = snapshot.find_hold(plan.target)
     owners = _list_overruled_owners(plan, hold) if hold and plan.steps else ()
-    return next((owner for owner in owners if owner != format_user_at_host()), "")
+    return next((owner for owner in owners if owner != format_user_at_host()), None)
 
 
 def _list_overruled_owners(plan: Plan, hold: Hold) -> tuple[str, ...]:

@@ -92,8 +92,8 @@ def _assume_wrong_key(plan: Plan, problem: str) -> Iterator[Remark]:
         yield Risk(RiskKind.DATA_LOSS, loss)
 
 
-def _describe_outdated_version(snapshot: Snapshot, own: Installation) -> str:
-    """Return the risk that its version is older than that of every server in service; empty if it is not.
+def _describe_outdated_version(snapshot: Snapshot, own: Installation) -> str | None:
+    """Return the risk that its version is older than that of every server in service; None if it is not.
 
     That is so on a spare that an update has left out.
     """
@@ -102,7 +102,7 @@ def _describe_outdated_version(snapshot: Snapshot, own: Installation) -> str:
     version = _find_version(own)
     if _list_numbers(version) and versions and all(_list_numbers(version) < _list_numbers(other) for other in versions):
         return f"{own.node} has the older version {version}, which may not fit the database"
-    return ""
+    return None
 
 
 def _list_numbers(version: str) -> list[int]:
@@ -114,18 +114,18 @@ def _find_version(installation: Installation) -> str:
     return next((item.value for item in installation.items if item.kind is ComparedItemKind.VERSION), "")
 
 
-def _find_key_problem(snapshot: Snapshot, own: Installation, *, has_key_files: bool) -> str:
-    """Why a key of this server was not compared with that of another one; empty if each was, or if there is none."""
+def _find_key_problem(snapshot: Snapshot, own: Installation, *, has_key_files: bool) -> str | None:
+    """Why a key of this server was not compared with that of another one; None if each was, or if there is none."""
     kinds = {item.kind for installation in snapshot.installations for item in installation.items}
     if own.reason:
-        return own.reason if has_key_files or ComparedItemKind.KEY_FILE in kinds else ""
+        return own.reason if has_key_files or ComparedItemKind.KEY_FILE in kinds else None
     for item in (item for item in own.items if item.kind is ComparedItemKind.KEY_FILE):
         servers = list_servers_reporting_item(snapshot, item)
         if item.is_default_path_missing and not servers:
             return f"no server has {item.path}"
         if item.read_error or servers == [own.node]:
             return item.read_error or "it was not read on any other server"
-    return ""
+    return None
 
 
 def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:

@@ -34,7 +34,7 @@ def check_running_syncs(draft: Draft) -> Iterator[Check]:
             )
 
 
-def _describe_harm(snapshot: Snapshot, plan: Plan, member: Member) -> str:
+def _describe_harm(snapshot: Snapshot, plan: Plan, member: Member) -> str | None:
     operations = [step.op for step in plan.steps]
     if any(_is_removed(op, member) for op in operations):
         return f"running, and its copy is given up when {member.name} is removed"
@@ -50,7 +50,7 @@ def _describe_harm(snapshot: Snapshot, plan: Plan, member: Member) -> str:
         if not other.arbiter and any(_disturbs_source(op, other, snapshot) for op in operations):
             verb = "copies" if source else "may copy"
             return f"it {verb} from {other.name}, so it can pause or start from the beginning"
-    return ""
+    return None
 
 
 def _disturbs_source(op: Operation, source: Member, snapshot: Snapshot) -> bool:
@@ -65,7 +65,7 @@ def _is_removed(op: Operation, member: Member) -> bool:
 
 
 def _is_stopped(op: Operation, member: Member, snapshot: Snapshot) -> bool:
-    return bool(op.stopped_service) and member.name in list_service_nodes(snapshot.nodes, op.stopped_service)
+    return op.stopped_service is not None and member.name in list_service_nodes(snapshot.nodes, op.stopped_service)
 
 
 def _is_resized(op: Operation, member: Member) -> bool:

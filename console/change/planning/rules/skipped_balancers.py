@@ -23,7 +23,7 @@ def check_clients_of_unreachable_balancers(draft: Draft) -> Iterator[Check]:
     if not draft.action.changes_pools:
         return
     snapshot = draft.snapshot
-    services = [step.op.stopped_service for step in draft.plan.steps]
+    services = filter(None, (step.op.stopped_service for step in draft.plan.steps))
     stopped = {name for service in services for name in list_service_nodes(snapshot.nodes, service)}
     servers = [server for server in (*snapshot.app_servers, *snapshot.spare_servers) if server.name in stopped]
     checks = []

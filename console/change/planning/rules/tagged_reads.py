@@ -81,10 +81,10 @@ def _describe_loss(tags: set[Tag], final_tags: set[Tag]) -> str:
     return f"no secondary has {names} {when}, so any reads that require such a secondary would fail"
 
 
-def _suggest_successor(snapshot: Snapshot, plan: Plan) -> str:
-    """Return the fix that names a successor with which the tags stay; empty if there is none."""
+def _suggest_successor(snapshot: Snapshot, plan: Plan) -> str | None:
+    """Return the fix that names a successor with which the tags stay; None if there is none."""
     if find_step_down(plan.steps) is None:
-        return ""
+        return None
     replica_set = snapshot.replica_set
     eligible = {candidate.member for candidate in list_successors(snapshot) if candidate.is_eligible}
     highest = max((member.priority for member in replica_set.members if member.name in eligible), default=0.0)
@@ -97,4 +97,4 @@ def _suggest_successor(snapshot: Snapshot, plan: Plan) -> str:
             after = simulate_member_absence(after, {plan.target})
         if needed <= _collect_tags(after):
             return f"choose another successor with `step-down --to {member.name}`"
-    return ""
+    return None

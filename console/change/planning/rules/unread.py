@@ -80,21 +80,22 @@ def _check_installations(snapshot: Snapshot, plan: Plan, servers: Collection[str
         yield Check.from_failed_read(f"installation on {plan.target}", reason)
     elif has_own_key_in_outage(snapshot, plan.target):
         return
-    elif adds_traffic and others and all(_find_installation_failure(snapshot, name) for name in others):
-        reason = _find_installation_failure(snapshot, others[0])
-        yield Check.from_failed_read("installations on the other servers", reason)
+    elif adds_traffic and others:
+        failures = [failure for name in others if (failure := _find_installation_failure(snapshot, name))]
+        if len(failures) == len(others):
+            yield Check.from_failed_read("installations on the other servers", failures[0])
 
 
-def _find_installation_failure(snapshot: Snapshot, server: str) -> str:
+def _find_installation_failure(snapshot: Snapshot, server: str) -> str | None:
     """Return why a server's installation was not read.
 
-    It is empty if the server has answered, also if a file is missing or may not be read.
+    It is None if the server has answered, also if a file is missing or may not be read.
     """
     installation = snapshot.find_installation(server)
     if installation is None:
         return NOT_READ_YET_REASON
     errors = (item.read_error for item in installation.items)
-    return installation.reason or next((error for error in errors if classify(error).code in CONNECTION_FAILURES), "")
+    return installation.reason or next((error for error in errors if classify(error).code in CONNECTION_FAILURES), None)
 
 
 def _report_missing_measurement(name: str, member: Member) -> Check:

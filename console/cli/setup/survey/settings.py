@@ -123,8 +123,8 @@ async def add_health_check(site: Site, template: InitTemplate, applications: App
     return await add_tls_settings(template)
 
 
-async def _test_health_check(template: InitTemplate, token: Secret) -> str:
-    """Why no server gives the application's answer; empty if one does."""
+async def _test_health_check(template: InitTemplate, token: Secret) -> str | None:
+    """Why no server gives the application's answer; None if one does."""
     problem = ""
     with NamedTemporaryFile("w", encoding="utf-8") as authorities:  # `ca_file` is only written with the cluster file
         print(template.authorities, file=authorities, flush=True)
@@ -135,6 +135,6 @@ async def _test_health_check(template: InitTemplate, token: Secret) -> str:
                 check: HealthCheck = provider(provider.Settings(**settings, deadline_s=HEALTH_TIMEOUT_S), context)
                 view = await check.look(machine.server.name, *get_check_address(machine.server))
                 if view.health is Health.UP or view.database is not None:
-                    return ""
+                    return None
                 problem = view.reason
-    return problem
+    return problem or None

@@ -73,7 +73,7 @@ class RecentHistory:
 
         An entry without a result is wrapped, if lines are left.
         """
-        problem = draw_warning(self._history.problem, width).split("\n")[:1] if self._history.has_failed else []
+        problem = draw_warning(self._history.problem or "", width).split("\n")[:1] if self._history.has_failed else []
         entries = self._list_entries()[: height - len(problem)]
         if not entries:
             note = draw_paragraph(" ", self._history.problem or EMPTY_NOTE, width - 1, styles.MUTED)

@@ -63,8 +63,8 @@ class ParameterFields(Vertical):
         return [parameter.name for parameter in self._action.parameters]
 
     @property
-    def missing_value_hint(self) -> str:
-        """What to enter if the plan changes nothing; empty if the action needs no value."""
+    def missing_value_hint(self) -> str | None:
+        """What to enter if the plan changes nothing; None if the action needs no value."""
         return describe_missing_value(self._settings)
 
     def make_plan(self) -> Plan:

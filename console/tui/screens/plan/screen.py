@@ -225,7 +225,7 @@ class PlanScreen(Form[Run | None]):
             Blocker.WAITING: WAITING_TEXT,
             Blocker.FAILED_CHECKS: FAILED_CHECKS_TEXT,
             Blocker.REFUSED: self._required.refusal,
-            Blocker.MISSING_VALUE: self._parameters.missing_value_hint,
+            Blocker.MISSING_VALUE: self._parameters.missing_value_hint or "",
             Blocker.NO_CHANGE: "No change needed",
         }[blocker]
 
@@ -313,7 +313,7 @@ class PlanScreen(Form[Run | None]):
 
     @property
     def _form_title(self) -> str:
-        return format_form_title(self._shown.plan, self._parameters.missing_value_hint)
+        return format_form_title(self._shown.plan, self._parameters.missing_value_hint or "")
 
     def _fit_page(self, _: object) -> None:
         self._room = self._change_layout.fit_page()

@@ -216,7 +216,7 @@ class RunbookPreviewScreen(Form[None]):
         return self._dry_stages is None and not self._errors and not self._dry_run_error
 
     @property
-    def _refusal(self) -> str:
+    def _refusal(self) -> str | None:
         return self._feed.session.read_only_refusal or describe_running_runbook(self._feed.session)
 
     @property

@@ -261,7 +261,7 @@ class RunbookRunScreen(Screen[None]):
         self._stale_reason = ""
         if self._question and (shown := self._question.shown_plan):
             self._follow_plan(shown)
-            self._stale_reason = shown.stale_reason
+            self._stale_reason = shown.stale_reason or ""
             self.query_one("#buttons").display = not self._stale_reason
             self.query_one("#field-confirm").display = bool(self._question.text_to_type) and not self._stale_reason
             if was_stale and not self._stale_reason:

@@ -39,9 +39,9 @@ class Line(NamedTuple):
     number: int
     node_by_tier: dict[str, PlacedNode | None]
 
-    def get_name(self, tier: str) -> str:
+    def get_name(self, tier: str) -> str | None:
         node = self.node_by_tier[tier]
-        return node.name if node else ""
+        return node.name if node else None
 
     def get_key(self, tier: str) -> str:
         """The name of the node, so that marks and copying work as in any table of nodes."""

@@ -47,17 +47,17 @@ def get_key_digests(file: NamedFile) -> set[str]:
     return {digest for _, digest in KEY_PATTERN.findall(file.content or "")}
 
 
-def explain_uncompared_key(file: NamedFile) -> str:
+def explain_uncompared_key(file: NamedFile) -> str | None:
     """Return why the key in a certificate file without a defect was not compared with its certificate.
 
-    The text is empty if it was compared, or if the file's content was not read.
+    The result is None if it was compared, or if the file's content was not read.
     """
     if file.kind is not FileKind.CERTIFICATE or file.content is None:
-        return ""
+        return None
     if not _load_certificates(file):
         return "its certificate cannot be parsed"
     if PUBLIC_KEY_PATTERN.search(file.content):
-        return ""
+        return None
     return "it is encrypted" if "encrypted-key" in file.content else "`openssl` is not installed"
 
 

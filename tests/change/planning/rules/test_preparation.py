@@ -122,7 +122,7 @@ async def test_the_open_plan_notices_a_preparation_that_took_long(session: Sessi
     assert not await wait_until(can_run, PLAN_EXPIRY_S + 5, interval_s=2)
     compare.return_value = Preparation()
     assert await wait_until(can_run, 30, interval_s=1)
-    assert shown.stale_reason == ""
+    assert shown.stale_reason is None
 
 
 async def test_a_new_member_keeps_the_number_of_votes_odd(session: Session) -> None:
