@@ -14,6 +14,7 @@ from console.api import MALFORMED, Immutable, Member, MissingPrivilege, ReplicaS
 from .client import Client
 from .configuration import Document
 from .documents import PRIMARY_STATE, SECONDARY_STATE, get_process_id
+from .earlier_readings import EarlierReadings
 from .errors import DRIVER_ERRORS, UNAUTHORIZED_CODE, get_error_code, is_connection_error
 from .kept_client import ConnectionTurns
 
@@ -46,8 +47,7 @@ class MeasurementResults:
         self.status: Document = {}
         self.previous_status: Document = {}
         self.server_status: Document = {}
-        self.previous: dict[str, Any] = {}
-        """Raw values that a measurement compares with those of its next run."""
+        self.earlier = EarlierReadings()
 
     def update(self, **fields: Any) -> None:
         """Set fields of the member."""
@@ -60,11 +60,12 @@ class Measurement(Immutable):
     read: Callable[[Client, MeasurementResults], Awaitable[None]]
     subject: str
     """What is not measured if the privilege is missing."""
-    max_age_s: float
+    max_age_s: float = 10.0
     """How old its result may be in a complete read."""
-    is_urgent: Callable[[MeasurementResults], bool] | None
-    urgent_interval_s: float
-    depends_on_term: bool
+    is_urgent: Callable[[MeasurementResults], bool] | None = None
+    """Whether it is taken every `urgent_interval_s` at present, and not only once a minute."""
+    urgent_interval_s: float = URGENT_MEASURE_INTERVAL_S
+    depends_on_term: bool = True
     """Whether an election makes it due. Others are not repeated then, because the proof of a step-down would wait."""
 
 

@@ -1,7 +1,6 @@
 """What becomes of the writes that reach a member, from its serverStatus and replSetGetStatus."""
 
 from datetime import datetime
-from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -9,6 +8,7 @@ from console.api import Traffic
 
 from .configuration import Document
 from .documents import is_writable
+from .earlier_readings import Standstill, WriteCounters
 from .scheduler import MeasurementResults
 
 WRITE_COMMANDS = ("insert", "update", "delete", "findAndModify", "bulkWrite")
@@ -21,22 +21,6 @@ MIN_REPORTED_WAIT_S = 1.0
 """The shortest wait of a write that is reported; a shorter one counts as none."""
 MAX_IDLE_TIME_S = 25.0
 """The longest time without an oplog entry: a Primary without clients writes its own at least every 20 s."""
-
-
-class _Counters(NamedTuple):
-    at: datetime
-    commit_point: object
-    ended: Traffic
-    """The writes that have ended. Here `succeeded` includes the failed ones."""
-    replicated_count: int
-    """The ended writes that had asked for other members."""
-
-
-class _Standstill(NamedTuple):
-    position: datetime
-    first_seen_at: datetime | None
-    """When writes were first seen to wait at this position; None if nothing waited."""
-    started_at: datetime
 
 
 def may_writes_wait(results: MeasurementResults) -> bool:
@@ -52,8 +36,8 @@ def may_writes_wait(results: MeasurementResults) -> bool:
 def count_writes(results: MeasurementResults, server_status: Document) -> None:
     """Add the writes since the previous reading, and note those that wait."""
     now = _parse_counters(results, server_status)
-    before = results.previous.get("write counters", now)
-    results.previous["write counters"] = now
+    before = results.earlier.write_counters or now
+    results.earlier.write_counters = now
     change = now.ended - before.ended
     failed = change.failed
     if results.replica_set.commit_wait_s and now.commit_point == before.commit_point:
@@ -70,7 +54,7 @@ def count_writes(results: MeasurementResults, server_status: Document) -> None:
         _note_waiting_writes(results, server_status["globalLock"], traffic)
 
 
-def _parse_counters(results: MeasurementResults, server_status: Document) -> _Counters:
+def _parse_counters(results: MeasurementResults, server_status: Document) -> WriteCounters:
     """Return the totals of the member's writes, without the write probes.
 
     Errors of single documents, such as a duplicate key, are not counted: for MongoDB, that command succeeds.
@@ -87,7 +71,9 @@ def _parse_counters(results: MeasurementResults, server_status: Document) -> _Co
         total_response_ms=latencies["latency"] / 1000 - probes.total_response_ms,
     )
     commit_point = results.status["optimes"]["lastCommittedOpTime"]
-    return _Counters(server_status["localTime"], commit_point, ended, int(concerns["wtime"]["num"]) - probes.answered)
+    return WriteCounters(
+        server_status["localTime"], commit_point, ended, int(concerns["wtime"]["num"]) - probes.answered
+    )
 
 
 def _find_progress(status: Document) -> datetime:
@@ -141,16 +127,16 @@ def _measure_standstill_s(results: MeasurementResults, key: str, position: datet
     two readings, and time in which nothing was seen to wait does not count.
     """
     now: datetime = results.status["date"]
-    known = results.previous.get(key)
+    known = results.earlier.standstills.get(key)
     if not is_waiting:
-        results.previous[key] = _Standstill(position, None, now)
+        results.earlier.standstills[key] = Standstill(position, None, now)
         return 0.0
     if known is None or known.position != position:
         term_start = results.status.get("electionCandidateMetrics", {}).get("newTermStartDate", position)
-        known = _Standstill(position, now, max(position, term_start))
+        known = Standstill(position, now, max(position, term_start))
     elif known.first_seen_at is None:
-        known = _Standstill(position, now, now)
-    results.previous[key] = known
+        known = Standstill(position, now, now)
+    results.earlier.standstills[key] = known
     if (now - position).total_seconds() < MIN_REPORTED_WAIT_S:
         return 0.0
     is_confirmed = (now - (known.first_seen_at or now)).total_seconds() >= MIN_REPORTED_WAIT_S

@@ -121,7 +121,7 @@ class StepRunner:
             return Signal(SignalKind.STEP_BLOCKED, problem)
         return Signal(SignalKind.REJOIN_BLOCKED, fault) if fault else None
 
-    async def _shorten_shutdown(self, number: int, step: Step) -> str:
+    async def _shorten_shutdown(self, number: int, step: Step) -> str | None:
         """Why the stop of a member must not start any more: the attempt takes time, so its precondition is repeated."""
         member = self.shutdown_wait.find_waiting_member(step.op.stopped_service)
         if member is None or self._run.stopped_by:

@@ -14,11 +14,11 @@ from pymongo.errors import OperationFailure
 
 from console.api import run_together
 from console.cluster.snapshot import MissingPrivilege, Rollback
+from plugins.mongodb.commit_point import read_commit_point
 from plugins.mongodb.kept_client import MAX_TURN_WAIT_S, ConnectionTurns
 from plugins.mongodb.measurements import (
     MEASUREMENTS,
     read_backup_lock,
-    read_commit_point,
     read_index_builds,
     read_rollback,
 )
