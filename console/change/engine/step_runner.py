@@ -125,7 +125,7 @@ class StepRunner:
         """Why the stop of a member must not start any more: the attempt takes time, so its precondition is repeated."""
         member = self.shutdown_wait.find_waiting_member(step.op.stopped_service)
         if member is None or self._run.stopped_by:
-            return ""
+            return None
         try:
             await self.shutdown_wait.shorten(number, member)
         except LockLost as lost:

@@ -11,30 +11,58 @@ def count_between(before: PoolMember | Route, now: PoolMember | Route, elapsed_s
     """Return the outcomes of the requests between two readings of the same counters."""
     old = before.answers or NO_ANSWER_COUNTERS
     new = now.answers or NO_ANSWER_COUNTERS
-    refused = max(0, new.refusals - old.refusals)
-    aborted = max(0, new.aborts - old.aborts)
-    cancelled = min(refused, aborted, max(0, new.own_refusals - old.own_refusals))
-    answered = (now.requests or 0) - (before.requests or 0) - cancelled
-    failed = (now.errors or 0) - (before.errors or 0) + _count_resets_without_answer(old, new, answered)
+    refused = _count_rise(old.refusals, new.refusals)
+    aborted = _count_rise(old.aborts, new.aborts)
+    # A request that its client has cancelled is also counted as a refusal by the load balancer itself.
+    cancelled = min(refused, aborted, _count_rise(old.own_refusals, new.own_refusals))
+    answered = _count_change(before.requests, now.requests) - cancelled
+    failed = _count_change(before.errors, now.errors) + _count_resets_without_answer(old, new, answered)
     succeeded = max(0, answered - failed)
-    response_ms = _compute_recent_mean_ms(old, new, succeeded) if succeeded else None
+    timed, total_response_ms = _measure_response_times(old, new, succeeded)
     return Traffic(
         succeeded=succeeded,
         failed=failed,
-        broken=max(0, new.breaks - old.breaks),
-        redirected=max(0, new.redirects - old.redirects),
+        broken=_count_rise(old.breaks, new.breaks),
+        redirected=_count_rise(old.redirects, new.redirects),
         refused=refused - cancelled,
-        retried=max(0, new.retries - old.retries),
+        retried=_count_rise(old.retries, new.retries),
         abandoned=cancelled or aborted,  # a cancelled HTTP/2 stream may be counted as two aborts
-        unanswered_requests=0 if now.arrivals is None else max(0, now.arrivals - (before.arrivals or 0)) - answered,
-        timed=0 if response_ms is None else succeeded,
-        total_response_ms=(response_ms or 0.0) * succeeded,
+        unanswered_requests=_count_unanswered(before, now, answered),
+        timed=timed,
+        total_response_ms=total_response_ms,
         window_s=elapsed_s,
     )
 
 
 def have_counters_fallen(before: PoolMember | Route, now: PoolMember | Route) -> bool:
-    return (now.requests or 0) < (before.requests or 0) or (now.errors or 0) < (before.errors or 0)
+    """Whether the counters have begun anew, as after a reload."""
+    return _count_change(before.requests, now.requests) < 0 or _count_change(before.errors, now.errors) < 0
+
+
+def _count_change(before: int | None, now: int | None) -> int:
+    """Return the difference between two readings of a counter. One that is missing counts as 0."""
+    return (now or 0) - (before or 0)
+
+
+def _count_rise(before: int | None, now: int | None) -> int:
+    return max(0, _count_change(before, now))
+
+
+def _count_unanswered(before: PoolMember | Route, now: PoolMember | Route, answered: int) -> int:
+    """Return how many more requests have arrived than were answered; 0 if arrivals are not counted."""
+    if now.arrivals is None:
+        return 0
+    return _count_rise(before.arrivals, now.arrivals) - answered
+
+
+def _measure_response_times(old: AnswerCounters, new: AnswerCounters, succeeded: int) -> tuple[int, float]:
+    """Return for how many of the new successes the time is known, and the sum of these times in milliseconds."""
+    if not succeeded:
+        return 0, 0.0
+    mean_ms = _compute_recent_mean_ms(old, new, succeeded)
+    if mean_ms is None:
+        return 0, 0.0
+    return succeeded, float(mean_ms * succeeded)
 
 
 def _count_resets_without_answer(old: AnswerCounters, new: AnswerCounters, connections: int) -> int:
@@ -52,14 +80,23 @@ def _compute_recent_mean_ms(old: AnswerCounters, new: AnswerCounters, count: int
 
     Example: 4 answers that raise an average of 512 by 62 ms took 8 s each.
     """
-    if new.mean_response_ms is None or old.mean_response_ms is None or not new.response_sample_count:
-        return new.mean_response_ms
-    change_ms = new.mean_response_ms - old.mean_response_ms
+    old_ms = old.mean_response_ms
+    new_ms = new.mean_response_ms
+    sample_count = new.response_sample_count
+    if old_ms is None or new_ms is None:
+        return new_ms
+    if not sample_count or _is_only_rounding(old_ms, new_ms, sample_count):
+        return new_ms
+    old_weight = (1 - 1 / sample_count) ** count
+    if sample_count > old.response_sample_count:  # the average does not have its full number of answers yet
+        old_weight = min(old_weight, old.response_sample_count / sample_count)
+    return max(0.0, (new_ms - old_ms * old_weight) / (1 - old_weight))
+
+
+def _is_only_rounding(old_ms: float, new_ms: float, sample_count: int) -> bool:
+    """Whether a moving average has changed by no more than its rounding error."""
+    if abs(new_ms - old_ms) > ROUNDING_ERROR_MS:
+        return False
     # A quick answer lowers an average of 700 ms by only 1 ms, and must not be taken for one of 700 ms.
-    is_real_fall = change_ms < 0 and new.mean_response_ms > ROUNDING_ERROR_MS * new.response_sample_count
-    if abs(change_ms) <= ROUNDING_ERROR_MS and not is_real_fall:
-        return new.mean_response_ms
-    old_weight = (1 - 1 / new.response_sample_count) ** count
-    if new.response_sample_count > old.response_sample_count:
-        old_weight = min(old_weight, old.response_sample_count / new.response_sample_count)
-    return max(0.0, (new.mean_response_ms - old.mean_response_ms * old_weight) / (1 - old_weight))
+    is_real_fall = new_ms < old_ms and new_ms > ROUNDING_ERROR_MS * sample_count
+    return not is_real_fall

@@ -15,8 +15,6 @@ point stands still. With `w: "majority"`, the answer is no after 5 s by rule 1. 
 until a client asks for a majority itself.
 """
 
-from collections.abc import Iterator
-
 from msgspec.structs import replace
 
 from console.base.values.duration import format_rounded_duration
@@ -49,18 +47,26 @@ class BacklogTracker:
         The rest then ends before the next reading. Example: 62 writes have waited for a lock, and 60 have ended.
         """
         traffic = replica_set.facts.write_traffic
-        if traffic and writes.is_failing:
-            self._count = traffic.waiting
-        elif traffic is None or (traffic.response_ms or 0.0) < 1000 * STALLED_AFTER_S:
-            self._count = 0
-        elif traffic != self._traffic:
-            left = self._count - traffic.succeeded
-            self._count = left if left > traffic.succeeded else 0
+        self._count = self._count_waiting(traffic, is_failing=writes.is_failing)
         self._traffic = traffic
         if writes.is_failing or self._count <= 0:
             return writes
         evidence = "the Primary is still storing the writes that have waited"
         return replace(writes, result=SuccessState.PARTLY, is_waiting=True, evidence=evidence, headline_value="")
+
+    def _count_waiting(self, traffic: Traffic | None, *, is_failing: bool) -> int:
+        """Return how many of the writes that have piled up still wait after this reading."""
+        if traffic is None:
+            return 0
+        if is_failing:
+            return traffic.waiting
+        are_writes_quick = (traffic.response_ms or 0.0) < 1000 * STALLED_AFTER_S
+        if are_writes_quick:
+            return 0
+        if traffic == self._traffic:  # the same reading as before
+            return self._count
+        left = self._count - traffic.succeeded
+        return left if left > traffic.succeeded else 0
 
 
 def has_backlog(writes: Availability) -> bool:
@@ -69,67 +75,91 @@ def has_backlog(writes: Availability) -> bool:
 
 
 def assess_writes(snapshot: Snapshot) -> Availability:
-    """Whether writes succeed, with the evidence."""
+    """Return whether writes succeed, with the evidence."""
     replica_set = snapshot.replica_set
     if not replica_set.members:
         return Availability(evidence="no replica set is configured") if snapshot.has_been_read else Availability()
-    primary = replica_set.primary
     facts = replica_set.facts
-    answer = next(_find_failures(snapshot), None) or _judge_without_failure(snapshot)
-    ages = [m.age_s for m in ((primary,) if primary else replica_set.members) if m.age_s is not None]
-    waits_s = (facts.commit_wait_s or 0.0, facts.storage_wait_s or 0.0, facts.journal_wait_s or 0.0)
-    rejecting = any(m.rejecting_clients_for_s is not None and m.may_vote and m.seen_by for m in replica_set.members)
-    suspected = (
-        any(0 < wait_s < STALLED_AFTER_S for wait_s in waits_s)
-        or rejecting
-        or bool(facts.write_probe and facts.write_probe.error)
-    )
+    answer = _find_failure(snapshot) or _judge_without_failure(snapshot)
+    may_begin_to_fail = not answer.is_failing and _has_first_signs(replica_set)
     wait_s = max(facts.storage_wait_s or 0.0, measure_majority_stall_s(replica_set))
     return replace(
         answer,
         traffic=replace(facts.write_traffic or Traffic(), longest_wait_s=wait_s),
         totals=replica_set.write_totals,
-        age_s=min(ages) + (answer.age_s or 0.0) if ages else None,
-        needs_more_readings=(suspected and not answer.is_failing) or is_switching_primary(snapshot),
+        age_s=_compute_age_s(answer, replica_set),
+        needs_more_readings=may_begin_to_fail or is_switching_primary(snapshot),
     )
 
 
+def _compute_age_s(answer: Availability, replica_set: ReplicaSet) -> float | None:
+    """Return the age of an answer: that of its evidence, plus that of the Primary or else of the newest read."""
+    members = (replica_set.primary,) if replica_set.primary else replica_set.members
+    ages = [member.age_s for member in members if member.age_s is not None]
+    if not ages:
+        return None
+    return min(ages) + (answer.age_s or 0.0)
+
+
+def _has_first_signs(replica_set: ReplicaSet) -> bool:
+    """Whether the next readings may show a failure of writes."""
+    facts = replica_set.facts
+    if facts.write_probe and facts.write_probe.error:
+        return True
+    waits_s = filter(None, (facts.commit_wait_s, facts.storage_wait_s, facts.journal_wait_s))
+    if any(0 < wait_s < STALLED_AFTER_S for wait_s in waits_s):
+        return True
+    rejecting = (member for member in replica_set.members if member.rejecting_clients_for_s is not None)
+    return any(member.may_vote and member.seen_by for member in rejecting)
+
+
 def measure_stall_duration_s(replica_set: ReplicaSet) -> float:
-    """How long writes have waited for other members, if that is too long; otherwise 0."""
-    wait_s = replica_set.facts.commit_wait_s or 0.0
-    return wait_s if replica_set.primary and wait_s >= STALLED_AFTER_S else 0.0
+    """Return how long writes have waited for other members, if that is too long; otherwise 0."""
+    wait_s = replica_set.facts.commit_wait_s
+    if replica_set.primary is None or wait_s is None:
+        return 0.0
+    return wait_s if wait_s >= STALLED_AFTER_S else 0.0
 
 
 def measure_majority_stall_s(replica_set: ReplicaSet) -> float:
-    """How long the writes of clients have waited for a majority, if that is too long; otherwise 0."""
-    is_needed = default_writes_need_majority(replica_set) or replica_set.facts.are_clients_waiting
-    return measure_stall_duration_s(replica_set) if is_needed else 0.0
+    """Return how long the writes of clients have waited for a majority, if that is too long; otherwise 0."""
+    if default_writes_need_majority(replica_set) or replica_set.facts.are_clients_waiting:
+        return measure_stall_duration_s(replica_set)
+    return 0.0
 
 
-def describe_hung_storage(replica_set: ReplicaSet) -> str:
-    """How long the Primary itself has held up all writes; empty if it has not, or because it is locked."""
+def describe_hung_storage(replica_set: ReplicaSet) -> str | None:
+    """Return for how long the Primary itself has held up all writes; None if it has not, or because it is locked."""
+    primary = replica_set.primary
+    if primary is None or primary.backup_lock:
+        return None
     facts = replica_set.facts
     wait_s = facts.storage_wait_s or 0.0
     if measure_majority_stall_s(replica_set):
         wait_s = max(wait_s, facts.journal_wait_s or 0.0)  # the majority may need the Primary's own copy
-    if not (primary := replica_set.primary) or primary.backup_lock or wait_s < STALLED_AFTER_S:
-        return ""
+    if wait_s < STALLED_AFTER_S:
+        return None
     return f"{primary.name} has stored no write for {format_rounded_duration(wait_s)}"
 
 
 def default_writes_need_majority(replica_set: ReplicaSet) -> bool:
     """Whether the default write concern is known to need a majority of the voting members."""
-    w = replica_set.write_concern.w if replica_set.write_concern else None
-    without_vote = sum(member.configured and not member.voting for member in replica_set.members)
-    return w - without_vote >= replica_set.majority if isinstance(w, int) else w == "majority"
+    if replica_set.write_concern is None:
+        return False
+    w = replica_set.write_concern.w
+    if not isinstance(w, int):
+        return w == "majority"
+    without_vote = sum(not member.voting for member in replica_set.members if member.configured)
+    return w - without_vote >= replica_set.majority
 
 
 def may_be_primary(replica_set: ReplicaSet, member: Member) -> bool:
-    """Whether it is Primary, by its own report or a peer's; or no member can be asked, all for the same reason."""
+    """Whether a member is the Primary by its own report or a peer's, or no member can be asked who is."""
     if primary := replica_set.primary:
         return member.name == primary.name
-    seen = any(peer.state is MemberState.PRIMARY for _, peer in member.seen_by)
-    return seen or all(other.certificate_expired or other.health is Health.DOWN for other in replica_set.members)
+    if any(peer.state is MemberState.PRIMARY for _, peer in member.seen_by):
+        return True
+    return all(other.certificate_expired or other.health is Health.DOWN for other in replica_set.members)
 
 
 def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
@@ -147,68 +177,126 @@ def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
     )
 
 
-def _find_failures(snapshot: Snapshot) -> Iterator[Availability]:
-    """The reasons why writes fail or wait (rules 1 and 2).
+def _find_failure(snapshot: Snapshot) -> Availability | None:
+    """Return the first reason why writes fail or wait (rules 1 and 2). Causes come before their symptoms."""
+    finders = _find_missing_primary, _find_blocked_primary, _find_stall, _find_closed_primary, _find_failing_probe
+    for find in finders:
+        if failure := find(snapshot):
+            return failure
+    return None
 
-    The first failure is reported, so causes come before their symptoms.
-    """
+
+def _find_missing_primary(snapshot: Snapshot) -> Availability | None:
+    replica_set = snapshot.replica_set
+    if all(member.health is Health.DOWN for member in replica_set.members):
+        return Availability(result=SuccessState.NO, evidence="every member is down", is_waiting=is_electing(snapshot))
+    if replica_set.has_primary is False:
+        return Availability(result=SuccessState.NO, evidence="there is no Primary", is_waiting=is_electing(snapshot))
+    return None
+
+
+def _find_blocked_primary(snapshot: Snapshot) -> Availability | None:
+    """Return the failure of a Primary that cannot store a write, or lacks the members to acknowledge it."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
-    facts = replica_set.facts
-    is_down = all(member.health is Health.DOWN for member in replica_set.members)
-    if is_down or replica_set.has_primary is False:
-        evidence = "every member is down" if is_down else "there is no Primary"
-        yield Availability(result=SuccessState.NO, evidence=evidence, is_waiting=is_electing(snapshot))
     if primary and primary.backup_lock:
-        yield Availability(result=SuccessState.NO, evidence=f"{primary.name} is locked for a backup")
+        return Availability(result=SuccessState.NO, evidence=f"{primary.name} is locked for a backup")
     if measure_quorum(replica_set).can_acknowledge_writes is False:
-        yield Availability(result=SuccessState.NO, evidence=explain_unmet_concern(replica_set) or "")
+        return Availability(result=SuccessState.NO, evidence=explain_unmet_concern(replica_set) or "")
     if hung := describe_hung_storage(replica_set):
-        yield Availability(result=SuccessState.NO, evidence=hung)
-    if wait_s := measure_majority_stall_s(replica_set):
-        is_default = default_writes_need_majority(replica_set)
-        writes = "writes" if is_default else "writes that ask for a majority"
-        yield Availability(
-            result=SuccessState.NO if is_default and not facts.is_commit_point_advancing else SuccessState.PARTLY,
-            evidence=f"{writes} have waited {format_rounded_duration(wait_s)} for the secondaries",
-        )
+        return Availability(result=SuccessState.NO, evidence=hung)
+    return None
+
+
+def _find_stall(snapshot: Snapshot) -> Availability | None:
+    """Return the failure of writes that have waited too long for the secondaries."""
+    replica_set = snapshot.replica_set
+    wait_s = measure_majority_stall_s(replica_set)
+    if not wait_s:
+        return None
+    have_waited = f"have waited {format_rounded_duration(wait_s)} for the secondaries"
+    if not default_writes_need_majority(replica_set):
+        return Availability(result=SuccessState.PARTLY, evidence=f"writes that ask for a majority {have_waited}")
+    result = SuccessState.PARTLY if replica_set.facts.is_commit_point_advancing else SuccessState.NO
+    return Availability(result=result, evidence=f"writes {have_waited}")
+
+
+def _find_closed_primary(snapshot: Snapshot) -> Availability | None:
+    """Return the failure of a Primary to which new clients cannot connect."""
+    replica_set = snapshot.replica_set
     for member in replica_set.members:
-        if member.certificate_expired and may_be_primary(replica_set, member):
-            yield Availability(result=SuccessState.PARTLY, evidence=f"the certificate of {member.name} has expired")
-        if refuses_connections(replica_set, member) and may_be_primary(replica_set, member):
-            yield Availability(result=SuccessState.PARTLY, evidence=f"{member.name} accepts no new connections")
-    if primary and (probe := facts.write_probe) and probe.failed_twice and not is_console_impaired(snapshot):
-        yield Availability(result=SuccessState.NO, evidence=f"the write probe fails: {probe.error}", age_s=probe.age_s)
+        if not may_be_primary(replica_set, member):
+            continue
+        if member.certificate_expired:
+            return Availability(result=SuccessState.PARTLY, evidence=f"the certificate of {member.name} has expired")
+        if refuses_connections(replica_set, member):
+            return Availability(result=SuccessState.PARTLY, evidence=f"{member.name} accepts no new connections")
+    return None
+
+
+def _find_failing_probe(snapshot: Snapshot) -> Availability | None:
+    probe = snapshot.replica_set.facts.write_probe
+    if snapshot.replica_set.primary is None or probe is None:
+        return None
+    if not probe.failed_twice or is_console_impaired(snapshot):
+        return None
+    return Availability(result=SuccessState.NO, evidence=f"the write probe fails: {probe.error}", age_s=probe.age_s)
 
 
 def _judge_without_failure(snapshot: Snapshot) -> Availability:
-    """The answer for writes when no failure is seen (rules 3 and 4)."""
+    """Return the answer for writes when no failure is seen (rules 3 and 4)."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
-    facts = replica_set.facts
     if primary is None:
         all_read = all(member.age_s is not None for member in replica_set.members)
         return Availability(evidence="no Primary can be read from here") if all_read else Availability()
-    if facts.storage_wait_s:
+    if replica_set.facts.storage_wait_s:
         return Availability(evidence=f"writes have begun to wait on {primary.name}")
-    is_new = facts.writable_since and (snapshot.at - facts.writable_since).total_seconds() < DRIVER_CONNECT_TIMEOUT_S
-    silent = [m.name for m in replica_set.members if classify(m.reason).code is ReasonCode.NO_ANSWER and m.voting]
-    if silent and (is_new or (facts.commit_wait_s and default_writes_need_majority(replica_set))):
-        return Availability(evidence=f"writes may still wait for {join_names(silent)}", is_recovering=bool(is_new))
-    if (probe := facts.write_probe) and probe.latency_ms is not None:
+    if doubt := _find_wait_for_silent_members(snapshot):
+        return doubt
+    return _judge_by_probe(replica_set, primary) or _judge_by_commit_point(replica_set, primary)
+
+
+def _find_wait_for_silent_members(snapshot: Snapshot) -> Availability | None:
+    """Return "not measured" if writes may wait for a voter that gives no answer: a former Primary, or a secondary."""
+    replica_set = snapshot.replica_set
+    voters = (member for member in replica_set.members if member.voting)
+    silent = [member.name for member in voters if classify(member.reason).code is ReasonCode.NO_ANSWER]
+    if not silent:
+        return None
+    evidence = f"writes may still wait for {join_names(silent)}"
+    elected_at = replica_set.facts.writable_since
+    if elected_at and (snapshot.at - elected_at).total_seconds() < DRIVER_CONNECT_TIMEOUT_S:
+        return Availability(evidence=evidence, is_recovering=True)
+    if replica_set.facts.commit_wait_s and default_writes_need_majority(replica_set):
+        return Availability(evidence=evidence)
+    return None
+
+
+def _judge_by_probe(replica_set: ReplicaSet, primary: Member) -> Availability | None:
+    """Return what the write probe shows; None if it has no result."""
+    probe = replica_set.facts.write_probe
+    if probe is None:
+        return None
+    if probe.latency_ms is not None:
         latency = f"{max(1.0, probe.latency_ms):.0f} ms"
         evidence = f"{primary.name} acknowledged the write probe in {latency}"
         return Availability(result=SuccessState.YES, evidence=evidence, headline_value=latency, age_s=probe.age_s)
-    if probe and probe.failed_twice:
+    if probe.failed_twice:  # otherwise `_find_failing_probe` would have reported it
         return Availability(evidence="the write probe failed while this console did not run on time")
+    return None
+
+
+def _judge_by_commit_point(replica_set: ReplicaSet, primary: Member) -> Availability:
+    facts = replica_set.facts
     if facts.commit_wait_s is None:
         return Availability(evidence=f"{primary.name} has not reported whether its writes are replicated")
     if not facts.commit_wait_s:
         return Availability(result=SuccessState.YES, evidence=f"a majority has the writes of {primary.name}")
     behind = f"replication is {format_rounded_duration(facts.commit_wait_s)} behind"
     if replica_set.write_concern and replica_set.write_concern.w == 1:
-        return Availability(
-            result=SuccessState.YES, evidence=f"{primary.name} acknowledges writes alone (w: 1); {behind}"
-        )
-    acknowledged = facts.is_commit_point_advancing and not measure_stall_duration_s(replica_set)
-    return Availability(result=SuccessState.YES if acknowledged else SuccessState.NOT_MEASURED, evidence=behind)
+        evidence = f"{primary.name} acknowledges writes alone (w: 1); {behind}"
+        return Availability(result=SuccessState.YES, evidence=evidence)
+    if facts.is_commit_point_advancing and not measure_stall_duration_s(replica_set):
+        return Availability(result=SuccessState.YES, evidence=behind)
+    return Availability(result=SuccessState.NOT_MEASURED, evidence=behind)

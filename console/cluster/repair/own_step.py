@@ -1,4 +1,4 @@
-"""The candidate that a finding names itself. It needs no plan, so a console without a planner shows it, with no grade.
+"""The step that a finding suggests by itself. It needs no plan, so a console without a planner shows it, with no grade.
 
 1. An outdated cluster file is corrected first.
 2. A process that has ended by its own error, or for lack of a resource, will end again: the correction comes first.
@@ -36,70 +36,96 @@ from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.evidence import Evidence
 
 REMOVING_ACTIONS = ("drain", "maint")
+RETURNING_ACTIONS = ("ready", "add-server")
 
 
 def propose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
-    """What the finding and its evidence suggest without a plan."""
-    node = snapshot.find_node(finding.subject)
-    if node and is_removed_and_off(snapshot, node) and not has_unfinished_run(snapshot, node.name):
-        return NextStep(label=f"remove {node.name} from the cluster file", node_to_update=node.name, is_final=True)
-    if node and node.renamed_units and (get_layer(finding) or snapshot.find_planned_stop(node.name)):
-        return replace(suggest_new_unit(finding, snapshot), is_final=True)
+    """Return the step that a finding and its evidence suggest without a plan."""
+    if file_update := _suggest_file_update(finding, snapshot):
+        return file_update
     step = _apply_evidence(_choose_step(finding, snapshot), finding, snapshot)
-    if finding.code != DOWNTIME_CODE and _would_end_downtime(step.action, step.target, snapshot):
+    if finding.code != DOWNTIME_CODE and _would_end_downtime(step, snapshot):
         return NextStep(label="wait for the end of the planned downtime", is_final=True)
-    return replace(step, is_final=True) if step.action == "resize" else step  # a person must choose the size
+    if step.action == "resize":  # a person must choose the size
+        return replace(step, is_final=True)
+    return step
 
 
-def _would_end_downtime(action: str, target: str, snapshot: Snapshot) -> bool:
-    """Whether this action lets clients reach a server while all of them are kept out on purpose."""
-    is_return = action in ("ready", "add-server") or (action == "start" and snapshot.find_planned_stop(target))
-    return (
-        bool(is_return)
-        and not (snapshot.find_member(target) or snapshot.find_balancer(target))
-        and is_closed_to_new_clients(snapshot)
-    )
+def _suggest_file_update(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Return the correction of the cluster file if the node of the finding is outdated there (rule 1)."""
+    node = snapshot.find_node(finding.subject)
+    if node is None:
+        return None
+    if is_removed_and_off(snapshot, node) and not has_unfinished_run(snapshot, node.name):
+        return NextStep(label=f"remove {node.name} from the cluster file", node_to_update=node.name, is_final=True)
+    if not node.renamed_units:
+        return None
+    may_need_unit = get_layer(finding) or snapshot.find_planned_stop(node.name)
+    return replace(suggest_new_unit(finding, snapshot), is_final=True) if may_need_unit else None
+
+
+def _would_end_downtime(step: NextStep, snapshot: Snapshot) -> bool:
+    """Whether this step lets clients reach a server while all of them are kept out on purpose (rule 6)."""
+    if snapshot.find_member(step.target) or snapshot.find_balancer(step.target):
+        return False
+    ends_planned_stop = step.action == "start" and snapshot.find_planned_stop(step.target) is not None
+    returns_server = ends_planned_stop or step.action in RETURNING_ACTIONS
+    return returns_server and is_closed_to_new_clients(snapshot)
 
 
 def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
+    """Return the step that a finding names, or else the first that its diagnosis declares."""
     if finding.is_paused:
         return READ_ERRORS_STEP
     if finding.fix_action:
-        action, _, target = finding.fix_action.partition(" ")
-        # A server that was stopped cannot be made ready before it is started.
-        start_step = suggest_starting_any_node(snapshot, (target,)) if action == "ready" else None
-        return start_step or suggest_action(action, target)
-    declared = FINDING_TYPES.get(finding.code)
-    proposals = (each(finding, snapshot) if callable(each) else each for each in (declared.steps if declared else ()))
-    step = next(filter(None, proposals), DEFAULT_NEXT_STEP)
-    return step if isinstance(step, NextStep) else NextStep(label=_fill_in(step, finding, snapshot))
+        return _suggest_fix_action(finding.fix_action, snapshot)
+    step = _find_declared_step(finding, snapshot) or DEFAULT_NEXT_STEP
+    if isinstance(step, NextStep):
+        return step
+    return NextStep(label=_fill_in(step, finding, snapshot))
+
+
+def _suggest_fix_action(command: str, snapshot: Snapshot) -> NextStep:
+    """Return the step for a command such as `ready app2`. A stopped server must be started before it can be ready."""
+    action, _, target = command.partition(" ")
+    if action == "ready" and (start := suggest_starting_any_node(snapshot, (target,))):
+        return start
+    return suggest_action(action, target)
+
+
+def _find_declared_step(finding: Finding, snapshot: Snapshot) -> NextStep | str | None:
+    diagnosis = FINDING_TYPES.get(finding.code)
+    if diagnosis is None:
+        return None
+    for declared in diagnosis.steps:
+        step = declared(finding, snapshot) if callable(declared) else declared
+        if step:
+            return step
+    return None
 
 
 def _fill_in(instruction: str, finding: Finding, snapshot: Snapshot) -> str:
-    suspects = list_suspects(finding, snapshot) if "{hosts}" in instruction else ()
-    return instruction.replace("{hosts}", abbreviate_names(suspects or (finding.subject,))).replace(
-        "{subject}", finding.subject
-    )
+    if "{hosts}" in instruction:
+        hosts = list_suspects(finding, snapshot) or (finding.subject,)
+        instruction = instruction.replace("{hosts}", abbreviate_names(hosts))
+    return instruction.replace("{subject}", finding.subject)
 
 
 def _apply_evidence(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep:
-    """The step, corrected by what the logs and hosts show (rules 2 to 5)."""
+    """Return the step, corrected by what the logs and hosts show (rules 2 to 5)."""
     evidence = snapshot.find_evidence(finding)
-    if evidence is None or not evidence.facts or (step.is_final and snapshot.find_app_server(finding.subject)):
+    if evidence is None or not evidence.facts:
         return step
-    name = step.target or finding.subject
-    ends = [fact for fact in evidence.facts if name in fact.nodes and fact.kind == ClueKind.EXIT]
-    if step.action in ("", "start", "restart") and any(end.is_hidden_crash_loop for end in ends):
-        return NextStep(label=describe_correction(finding, snapshot, (name,)).instruction, view="logs")
-    if (step.action == "start" or not step.can_be_opened) and any(end.is_own_failure or end.resource for end in ends):
-        return replace(step, label=f"{describe_correction(finding, snapshot, (name,)).instruction}, then start it")
+    if step.is_final and snapshot.find_app_server(finding.subject):
+        return step
+    if correction := _put_correction_first(step, finding, evidence, snapshot):
+        return correction
     if step.action in REMOVING_ACTIONS and lacks_workers(evidence):
         step = READ_ERRORS_STEP
-    is_search = step.view == "logs" or (not step.can_be_opened and get_layer(finding) in REQUEST_LAYERS)
     best = evidence.facts[0]
-    if (is_search or step.action in (*REMOVING_ACTIONS, "add-server")) and _do_operations_explain(
-        finding, evidence, snapshot
-    ):
+    is_search = _is_advice_to_search(step, finding)
+    changes_servers = step.action in (*REMOVING_ACTIONS, "add-server")
+    if (is_search or changes_servers) and _do_operations_explain(finding, evidence, snapshot):
         label = f"look at the running operations of {best.nodes[0]}"
         return NextStep(label=label, target=best.nodes[0], view="operations", is_final=True)
     if is_search and best.resource and (shortage := find_shortage(evidence, best.nodes)):
@@ -107,27 +133,62 @@ def _apply_evidence(step: NextStep, finding: Finding, snapshot: Snapshot) -> Nex
     return step
 
 
+def _put_correction_first(step: NextStep, finding: Finding, evidence: Evidence, snapshot: Snapshot) -> NextStep | None:
+    """Return the step with a correction if its process would end again without one (rule 2)."""
+    name = step.target or finding.subject
+    ends = [fact for fact in evidence.facts if name in fact.nodes and fact.kind == ClueKind.EXIT]
+    is_started_by_manager = any(end.is_hidden_crash_loop for end in ends)
+    if is_started_by_manager and step.action in ("", "start", "restart"):
+        return NextStep(label=describe_correction(finding, snapshot, (name,)).instruction, view="logs")
+    will_end_again = any(end.is_own_failure or end.resource for end in ends)
+    if will_end_again and (step.action == "start" or not step.can_be_opened):
+        return replace(step, label=f"{describe_correction(finding, snapshot, (name,)).instruction}, then start it")
+    return None
+
+
+def _is_advice_to_search(step: NextStep, finding: Finding) -> bool:
+    """Whether the step only tells a person to look for the reason why requests fail."""
+    if step.view == "logs":
+        return True
+    return not step.can_be_opened and get_layer(finding) in REQUEST_LAYERS
+
+
 def _do_operations_explain(finding: Finding, evidence: Evidence, snapshot: Snapshot) -> bool:
-    """Whether the slow operations of a member explain a finding.
+    """Whether the slow operations of a member explain a finding (rule 4)."""
+    if evidence.facts[0].kind != ClueKind.OPERATION:
+        return False
+    layer = get_layer(finding)
+    if layer is Layer.MAJORITY:  # operations that wait for the secondaries are only a consequence
+        return False
+    if layer not in REQUEST_LAYERS or finding.code == SLOWDOWN_CODE:
+        return True
+    return _do_operations_fail_requests(finding, evidence, snapshot)
+
+
+def _do_operations_fail_requests(finding: Finding, evidence: Evidence, snapshot: Snapshot) -> bool:
+    """Whether requests fail because of slow operations.
 
     Some operation is slow on every busy site. That explains requests that wait, but no error with another reason.
-    Operations that wait for the secondaries are only a consequence. A server that fails while its peers serve from the
-    same database has a fault of its own, unless all its workers are busy.
     """
-    if evidence.facts[0].kind != ClueKind.OPERATION or get_layer(finding) is Layer.MAJORITY:
-        return False
-    if get_layer(finding) not in REQUEST_LAYERS or finding.code == SLOWDOWN_CODE:
-        return True
-    if evidence.is_one_operation_slow and not lacks_workers(evidence):  # it holds up only one request
-        return False
     suspects = list_suspects(finding, snapshot)
     if find_outside_cause(evidence, suspects, snapshot) or _fails_before_database(finding, suspects, snapshot):
         return False
-    do_others_serve = any(server.is_serving for server in snapshot.app_servers if server.name not in suspects)
-    if do_others_serve and all(map(snapshot.find_app_server, suspects)) and not lacks_workers(evidence):
+    if lacks_workers(evidence):
+        return True
+    if evidence.is_one_operation_slow:  # it holds up only one request
         return False
-    do_requests_wait = lacks_workers(evidence) or any(map(is_stalled, snapshot.app_servers))
-    return do_requests_wait or not find_program_error(evidence, suspects, snapshot)
+    if _do_peers_serve(suspects, snapshot):  # they use the same database
+        return False
+    if any(map(is_stalled, snapshot.app_servers)):
+        return True
+    return not find_program_error(evidence, suspects, snapshot)
+
+
+def _do_peers_serve(suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
+    """Whether all suspects are servers, and another server serves its clients."""
+    if not all(map(snapshot.find_app_server, suspects)):
+        return False
+    return any(server.is_serving for server in snapshot.app_servers if server.name not in suspects)
 
 
 def _fails_before_database(finding: Finding, suspects: tuple[str, ...], snapshot: Snapshot) -> bool:
@@ -135,8 +196,14 @@ def _fails_before_database(finding: Finding, suspects: tuple[str, ...], snapshot
 
     A request that times out may wait for the database.
     """
-    servers = map(snapshot.find_app_server, suspects)
-    if all(server and (has_exited(server) or not any(entry.weight for entry in server.entries)) for server in servers):
+    if all(_is_server_without_requests(name, snapshot) for name in suspects):
         return True
-    is_timeout = any(probe.name == finding.subject and not probe.has_definite_failure for probe in snapshot.probes)
+    is_timeout = any(not probe.has_definite_failure for probe in snapshot.probes if probe.name == finding.subject)
     return all(map(snapshot.find_balancer, suspects)) and not is_timeout
+
+
+def _is_server_without_requests(name: str, snapshot: Snapshot) -> bool:
+    server = snapshot.find_app_server(name)
+    if server is None:
+        return False
+    return has_exited(server) or not any(entry.weight for entry in server.entries)

@@ -1,4 +1,10 @@
-"""The next step for a finding: an action, a runbook, or an instruction."""
+"""The next step for a finding: an action, a runbook, or an instruction. The first rule that applies decides:
+
+1. A consequence points to its cause.
+2. An unfinished run that would refuse the step is ended first.
+3. A node that an operator has stopped is started only after that work, unless the finding is critical.
+4. The step is the planned repair, or else the finding's own. It names an operator who works on its target.
+"""
 
 from msgspec.structs import replace
 
@@ -7,61 +13,91 @@ from console.cluster.findings.finding import NextStep, affects_verdict
 from console.cluster.findings.sight import TIERS, index_components
 from console.cluster.findings.unfinished_runs import BLOCKING_RUN_CODE, RECOVERY_STEP
 from console.cluster.repair.own_step import propose_step
-from console.cluster.snapshot import Finding, Severity, Snapshot
+from console.cluster.snapshot import Finding, Hold, Severity, Snapshot
 from console.cluster.snapshot.repair import Repair
+
+DOWN_NODE_CODES = ("member-down", "member-unknown", "balancer-down")
 
 
 def list_faults(snapshot: Snapshot) -> list[Finding]:
-    """The causes for which a repair is searched, the most important first."""
-    return [f for f in snapshot.findings if not f.cause and not f.is_paused and affects_verdict(f)]
+    """Return the causes for which a repair is searched, the most important first."""
+    causes = (finding for finding in snapshot.findings if not finding.cause)
+    return [finding for finding in causes if not finding.is_paused and affects_verdict(finding)]
 
 
 def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
-    """The planned step, or else the finding's own; it names an operator who works on the target."""
+    """Return what the operator should do next about a finding."""
     if finding.cause:
-        return NextStep(label=f"see the cause: {finding.cause[1]} [{finding.cause[0]}]")
+        code, subject = finding.cause
+        return NextStep(label=f"see the cause: {subject} [{code}]")
     repair = snapshot.find_repair(finding)
     step = _present_repair(repair) if repair else propose_step(finding, snapshot)
-    if step.action and any(other.key == (BLOCKING_RUN_CODE, step.target) for other in snapshot.findings):
+    if step.action and _list_blocking_runs(step.target, snapshot):
         return _suggest_ending_run(step, finding, snapshot)
-    name = step.target or finding.subject
-    suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
-    can_wait = suggests_start and finding.severity is not Severity.CRITICAL and not (repair or step.node_to_update)
-    if can_wait and (stop := snapshot.find_planned_stop(name)):
-        wait = f"wait until the work on {name} is done ({stop.owner}: {stop.reason})"
-        return replace(step, label=f"{wait}, then start it")
-    held = snapshot.find_hold(step.target)
-    is_part_of_repair = repair and step.target == finding.subject and held and (held.fault or held.stopped)
-    if held is None or not step.action or (is_part_of_repair and finding.severity is not Severity.CRITICAL):
+    if repair is None and (wait := _suggest_waiting_for_work(step, finding, snapshot)):
+        return wait
+    hold = snapshot.find_hold(step.target)
+    if hold is None or not step.action:
         return step
-    return replace(step, label=f"{step.label} ({held.owner} works on it: {held.reason})")
+    if repair and _is_hold_part_of_repair(hold, step, finding):
+        return step
+    return replace(step, label=f"{step.label} ({hold.owner} works on it: {hold.reason})")
+
+
+def _suggest_waiting_for_work(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Return the step with a wait if it would start a node that an operator has stopped (rule 3)."""
+    if finding.severity is Severity.CRITICAL or step.node_to_update:
+        return None
+    if step.action != "start" and finding.code not in DOWN_NODE_CODES:
+        return None
+    name = step.target or finding.subject
+    stop = snapshot.find_planned_stop(name)
+    if stop is None:
+        return None
+    return replace(step, label=f"wait until the work on {name} is done ({stop.owner}: {stop.reason}), then start it")
+
+
+def _is_hold_part_of_repair(hold: Hold, step: NextStep, finding: Finding) -> bool:
+    """Whether the hold is only an earlier step of this repair, and so is not worth naming."""
+    if finding.severity is Severity.CRITICAL or step.target != finding.subject:
+        return False
+    return bool(hold.fault or hold.stopped)
+
+
+def _list_blocking_runs(target: str, snapshot: Snapshot) -> list[Finding]:
+    """Return the findings on unfinished runs that refuse every other change of this target."""
+    return [finding for finding in snapshot.findings if finding.key == (BLOCKING_RUN_CODE, target)]
 
 
 def _suggest_ending_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> NextStep:
-    """Suggest ending the unfinished run that would refuse the step.
+    """Suggest ending the unfinished run that would refuse the step (rule 2).
 
     The run is named by its target, because there may be several.
     """
-    first = f"{step.repair.instruction}, then " if step.repair and step.repair.instruction else ""
-    label = f"{first}{RECOVERY_STEP.label} on {step.target}"
-    if not first and _must_close_run(step, finding, snapshot):
+    label = f"{RECOVERY_STEP.label} on {step.target}"
+    if step.repair and step.repair.instruction:
+        label = f"{step.repair.instruction}, then {label}"
+    elif _is_recovery_impossible(step, finding, snapshot) or _would_resume_harm(step, snapshot):
         label = f"close the unfinished run, then {step.label}"
     return replace(RECOVERY_STEP, label=label, target=step.target)
 
 
-def _must_close_run(step: NextStep, finding: Finding, snapshot: Snapshot) -> bool:
-    """Whether the unfinished run can only be closed.
-
-    Its recovery needs a load balancer's answer or the lease, or its resume would take out a node that is needed.
-    """
-    if finding.code in UNREAD_BALANCER_CODES or (
-        snapshot.find_member(step.target) and not snapshot.replica_set.primary
-    ):
+def _is_recovery_impossible(step: NextStep, finding: Finding, snapshot: Snapshot) -> bool:
+    """Whether the recovery of the run lacks the answer of a load balancer, or the Primary that keeps the lease."""
+    if finding.code in UNREAD_BALANCER_CODES:
         return True
-    runs = (other for other in snapshot.findings if other.key == (BLOCKING_RUN_CODE, step.target))
-    is_outage = any(other.severity is Severity.CRITICAL for other in snapshot.findings)
-    is_needed = step.action in ("start", "ready") and (is_outage or bool(step.repair and step.repair.is_remedy))
-    return is_needed and any(run.run_effect.takes_out_of_service for run in runs)
+    return snapshot.find_member(step.target) is not None and snapshot.replica_set.primary is None
+
+
+def _would_resume_harm(step: NextStep, snapshot: Snapshot) -> bool:
+    """Whether the resumed run would take out the node that this step returns to end an outage."""
+    if step.action not in ("start", "ready"):
+        return False
+    if not any(run.run_effect.takes_out_of_service for run in _list_blocking_runs(step.target, snapshot)):
+        return False
+    if step.repair and step.repair.is_remedy:
+        return True
+    return any(finding.severity is Severity.CRITICAL for finding in snapshot.findings)
 
 
 def _present_repair(repair: Repair) -> NextStep:
@@ -70,27 +106,40 @@ def _present_repair(repair: Repair) -> NextStep:
     After an instruction, the step opens the plan that follows it, or else the errors of the hosts.
     """
     command = f"{repair.action} {repair.target}" if repair.action else repair.runbook
+    opens_logs = bool(repair.hosts) and not command
     return NextStep(
         label=", then ".join(filter(None, (repair.instruction, command + repair.remark))),
         action=repair.action,
         target=repair.target,
         runbook=repair.runbook,
-        view="logs" if repair.hosts and not command else "",
+        view="logs" if opens_logs else "",
         repair=repair,
     )
 
 
 def find_row_for_finding(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
-    """Tier and name of the row that shows most about a subject; None for the cluster itself."""
+    """Return the tier and name of the row that shows most about a subject; None for the cluster itself."""
     name = subject.partition("/")[0]  # the subject of a backend is `lb1/app`
-    name = next((b.name for b in snapshot.balancers if b.failover and name in b.failover.addresses), name)
+    name = _find_balancer_of_address(name, snapshot) or name
     for tier in TIERS:
         if (tier, name) in index_components(snapshot):
             return tier, name
-    members = sorted(snapshot.replica_set.members, key=lambda member: (member.up, not member.writable))
-    return ("replica_set", members[0].name) if members and name == snapshot.replica_set.name else None
+    replica_set = snapshot.replica_set
+    if name != replica_set.name or not replica_set.members:
+        return None
+    # A member that is down shows most about the set, and otherwise the Primary does.
+    member = min(replica_set.members, key=lambda member: (member.up, not member.writable))
+    return "replica_set", member.name
+
+
+def _find_balancer_of_address(address: str, snapshot: Snapshot) -> str | None:
+    for balancer in snapshot.balancers:
+        if balancer.failover and address in balancer.failover.addresses:
+            return balancer.name
+    return None
 
 
 def list_row_findings(snapshot: Snapshot, tier: str, name: str) -> tuple[Finding, ...]:
-    """The findings whose details are those of this row."""
-    return tuple(f for f in snapshot.findings if find_row_for_finding(f.subject, snapshot) == (tier, name))
+    """Return the findings whose details are those of this row."""
+    row = tier, name
+    return tuple(finding for finding in snapshot.findings if find_row_for_finding(finding.subject, snapshot) == row)
