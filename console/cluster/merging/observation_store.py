@@ -137,6 +137,8 @@ class ObservationStore:
         self._console = ConsoleState()
         self.pool_changes = PoolChanges()
         self._set_history: ReplicaSetHistory | None = None
+        self.reading_count = 0
+        """How many views it has got, without inspections."""
 
     def put(self, view: View, at_s: float, interval_s: float = 0.0) -> bool:
         """Keep a view seen at a second of the monotonic clock, unless there is a newer one of the same source.
@@ -179,6 +181,8 @@ class ObservationStore:
         if before and isinstance(before.view, LeaseView) and isinstance(stored, LeaseView) and self._lost_states:
             self._forget_ended_holds(before.view, stored, at_s)
         self._latest.put(key, Observation(stored, at_s, interval_s))
+        if not isinstance(view, Inspection):
+            self.reading_count += 1
         self._diagnosed = None
         self._history.sample_if_due(at_s, lambda: self.get_recent_snapshot(at_s))
         return before is None or stored != before.view

@@ -53,6 +53,7 @@ from console.watch.polling.kept_inspections import read_question_stamps
 from console.watch.polling.members import MEMBER_POLL_INTERVAL_S, MemberPoller
 from console.watch.polling.publisher import SnapshotPublisher
 from console.watch.polling.schedule import MIN_PROBE_INTERVAL_S, ReadSchedule, collect_health
+from console.watch.polling.shared_snapshot import SharedSnapshot
 from console.watch.polling.source import PolledSource
 from console.watch.polling.source_set import SourceSet
 from console.watch.polling.starvation import TICK_INTERVAL_S, StallDetector
@@ -125,7 +126,8 @@ class Poller:
         if supports(plugins.replica_set, KeepsLease):
             self._store.expect_shared_state(intervals.lease_s)
         self._sources.set_plugins(plugins, intervals)
-        self._readers = InspectionReaders(plugins, self._store.layout.nodes, self.observe, self.read_installations)
+        self._shared = SharedSnapshot(self._store, self.observe)
+        self._readers = InspectionReaders(plugins, self._store.layout.nodes, self._shared.get, self.read_installations)
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_replica_set_history)
 
     def _start_tasks(self) -> None:
@@ -345,7 +347,7 @@ class Poller:
     async def _read_stamp(self, question: Question) -> object:
         if not supports(self.plugins.shells, KeepsAnswers):
             return None
-        snapshot = self.observe()
+        snapshot = self._shared.get()
         stamps = await read_question_stamps(self.plugins, snapshot, question)
         return (stamps, _summarize_states(snapshot)) if stamps else None
 

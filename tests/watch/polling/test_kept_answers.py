@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -11,7 +12,9 @@ from console.base.values.outcome import Outcome
 from console.change.engine.run import Confirmation
 from console.change.values.plan import Plan
 from console.cluster.evidence.clues import HostClues
+from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot.inspection import Verification
+from console.cluster.snapshot.questions import StopQuestion
 from console.session import Session
 from console.watch.inspection import kept_clues, stop_inspection
 from console.watch.polling.kept_inspections import MAX_KEPT_S
@@ -108,3 +111,10 @@ async def test_equal_clues_are_read_less_often_until_the_host_changes(session: S
         hosts.stamp = stamp
         await clues.read(snapshot, ())
     assert hosts.read_count == count + 2
+
+
+async def test_inspections_of_many_nodes_share_their_snapshots(session: Session) -> None:
+    with patch.object(ObservationStore, "_merge", autospec=True, side_effect=ObservationStore._merge) as merge:
+        await session.poller.inspect(*(StopQuestion(f"server{number}") for number in range(100)))
+    assert len(session.snapshot.inspections) == 100
+    assert merge.call_count < 10
