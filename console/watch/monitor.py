@@ -1,6 +1,7 @@
 """One cluster as it is read: its snapshots, logs and recording. It changes nothing; `Session` adds the changes."""
 
 import asyncio
+import threading
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection, Iterator
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
@@ -98,6 +99,12 @@ class Advisor(Protocol):
     async def wait_for_repairs(self, snapshot: Snapshot) -> Snapshot: ...
 
 
+class _KeptSnapshot(threading.local):
+    """The snapshot of the innermost `keep_snapshot` of each thread."""
+
+    snapshot: Snapshot | None = None
+
+
 class Monitor:
     """Reads one cluster, with the current version of its cluster file."""
 
@@ -117,7 +124,7 @@ class Monitor:
         self._trusted_probes = TrustedProbes(state_dir, file.layout.cluster)
         self._trusted_probes.restore(file.table.probes, plugins.probers)
         self._probes_writes = False
-        self._kept_snapshot: Snapshot | None = None
+        self._kept = _KeptSnapshot()
         self._changes: ChangeTracker | None = None
         """The finder of events; None until the first `refresh`, whose results are no events."""
         self._listeners: list[Listener] = []
@@ -174,20 +181,20 @@ class Monitor:
     @property
     def snapshot(self) -> Snapshot:
         """The latest state, with the age of each value; does not wait."""
-        return self._kept_snapshot or self._add_local_state(self.poller.snapshot())
+        return self._kept.snapshot or self._add_local_state(self.poller.snapshot())
 
     @contextmanager
-    def keep_snapshot(self) -> Iterator[None]:
+    def keep_snapshot(self, snapshot: Snapshot | None = None) -> Iterator[None]:
         """Make `snapshot` only once within this block, so that all its readers see the same state.
 
-        It must not await.
+        It must not await. Another thread must give the snapshot, because only the event loop may make one.
         """
-        outer = self._kept_snapshot
-        self._kept_snapshot = self.snapshot
+        outer = self._kept.snapshot
+        self._kept.snapshot = snapshot or self.snapshot
         try:
             yield
         finally:
-            self._kept_snapshot = outer
+            self._kept.snapshot = outer
 
     @property
     def activity(self) -> Activity | None:

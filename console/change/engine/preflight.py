@@ -15,6 +15,7 @@ begins with a step-down that she has not seen, so the run is refused and nothing
 """
 
 from collections.abc import Coroutine, Iterable
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -30,6 +31,7 @@ from console.change.journal import RunState
 from console.change.planning.data_wait import MAX_WAIT_S, depends_on_age, is_refused_by_missing_answers
 from console.change.planning.host_checks import list_questions
 from console.change.planning.judgement import judge_operations
+from console.change.planning.large_sites import compute_for_site
 from console.change.planning.registry import find_action
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan, describe_blocking_checks
@@ -46,7 +48,8 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     snapshot = await read_for_plan(plan, cluster, refresh_maintenance_holds(cluster, lock))
     snapshot, fresh = await _plan_on_fresh_data(plan, snapshot, cluster)
     # The judgement makes a second plan, in which a lag that may be gone at the next read does not count.
-    judged = judge_operations(replace(fresh, impact=plan.impact), fresh.main_steps, snapshot, cluster.planner)
+    judge = partial(judge_operations, replace(fresh, impact=plan.impact), fresh.main_steps, snapshot, cluster.planner)
+    judged = await compute_for_site(snapshot, judge)
     if failed := fresh.blocking_checks or judged.blocking_checks:
         raise RunRefused(describe_blocking_checks(failed))
     if fresh.impact.is_worse_than(plan.impact):  # perhaps only by such a lag
@@ -90,11 +93,12 @@ async def _plan_on_fresh_data(plan: Plan, first_read: Snapshot, cluster: LiveClu
     The cluster is read again if only old or missing data refuses the plan: one slow source makes the others old.
     """
 
-    def plan_on(snapshot: Snapshot) -> tuple[Snapshot, Plan]:
-        return snapshot, cluster.planner(snapshot, plan.action, plan.target, plan.parameters)
+    async def plan_on(snapshot: Snapshot) -> tuple[Snapshot, Plan]:
+        make_plan = partial(cluster.planner, snapshot, plan.action, plan.target, plan.parameters)
+        return snapshot, await compute_for_site(snapshot, make_plan)
 
     async def read_and_plan() -> tuple[Snapshot, Plan]:
-        return plan_on(await cluster.poller.refresh(background=False, nodes=(plan.target,)))
+        return await plan_on(await cluster.poller.refresh(background=False, nodes=(plan.target,)))
 
     def is_decided(result: tuple[Snapshot, Plan]) -> bool:
         snapshot, fresh = result
@@ -102,7 +106,7 @@ async def _plan_on_fresh_data(plan: Plan, first_read: Snapshot, cluster: LiveClu
             return True
         return not (is_refused_by_missing_answers(fresh) or depends_on_age(fresh, snapshot, cluster.planner))
 
-    first = plan_on(first_read)
+    first = await plan_on(first_read)
     return first if is_decided(first) else await wait_until(read_and_plan, MAX_WAIT_S, holds=is_decided)
 
 

@@ -1,7 +1,7 @@
 """Distinguishes a plan that only waits for fresh data from one that the state of the cluster prevents."""
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 
 from msgspec.structs import replace
 
@@ -65,7 +65,9 @@ class FreshDataWaiter:
             for q in questions
         )
 
-    async def wait_for_plan(self, make_plan: Callable[[], Plan], get_snapshot: Callable[[], Snapshot]) -> Plan:
+    async def wait_for_plan(
+        self, make_plan: Callable[[], Awaitable[Plan]], get_snapshot: Callable[[], Snapshot]
+    ) -> Plan:
         """Plan again until the result can be shown, for a front end that shows it only once. Raises PlanError."""
         return await wait_until(
             make_plan,

@@ -2,12 +2,15 @@
 
 import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Protocol
 
 from msgspec.structs import replace
 
 from console.base.values.freshness import is_fresh
+from console.base.values.immutable import Immutable
 from console.change.planning.data_wait import FreshDataWaiter, list_age_limits_passed
+from console.change.planning.large_sites import is_large
 from console.change.review.difference import explain_difference
 from console.change.values.action import ParameterValue
 from console.change.values.plan import Plan, PlanError
@@ -27,6 +30,17 @@ class PlanningSession(Protocol):
     def plan_on_snapshot(
         self, snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, ParameterValue]
     ) -> Plan: ...
+    def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan: ...
+    async def compute_plans[ResultT](self, compute: Callable[[], ResultT]) -> ResultT: ...
+
+
+class _Attempt(Immutable):
+    """A plan on the present state, or the error that has prevented it."""
+
+    inputs: PlanInputs
+    plan: Plan | None = None
+    error: PlanError | None = None
+    is_waiting: bool = False
 
 
 class ShownPlan:
@@ -50,6 +64,7 @@ class ShownPlan:
         self.error: PlanError | None = None
         """Why no plan can be made now."""
         self._read_s = time.monotonic()
+        self._is_rechecking = False
 
     @property
     def snapshot(self) -> Snapshot:
@@ -79,11 +94,13 @@ class ShownPlan:
 
     def renew(self) -> None:
         """Show a new plan, because the operator has asked for it or changed a parameter."""
-        if plan := self._try_to_plan():
+        attempt = self._try_to_plan(self._make_plan)
+        self._note(attempt)
+        if plan := attempt.plan:
             self.plan = plan
             self.latest = plan
             self._planned_on = self.snapshot
-            self.is_waiting = self._data_wait.is_waiting(plan, self.snapshot)
+            self.is_waiting = attempt.is_waiting
             self._is_settled = not self.is_waiting
             self._read_s = time.monotonic()
 
@@ -98,8 +115,31 @@ class ShownPlan:
 
     def recheck(self) -> None:
         """Plan again on the present state. While that waits for data, the previous result stays."""
-        latest = self._try_to_plan()
-        if latest is None or self._data_wait.is_waiting(latest, self.snapshot):
+        self._compare(self._try_to_plan(self._make_plan))
+
+    @property
+    def can_recheck_in_background(self) -> bool:
+        """Whether a recheck would hold up the screen, and needs nothing from it: its parameters are final."""
+        return is_large(self.snapshot) and not (self.is_waiting or self.error or self.latest.blocking_checks)
+
+    async def recheck_in_background(self) -> None:
+        """Plan again with the parameters of the latest plan. One that was made meanwhile is newer, and stays."""
+        if self._is_rechecking:
+            return
+        inputs = self._inputs
+        make_plan = partial(self._session.make_plan, self.latest.action, self.latest.target, self.latest.parameters)
+        self._is_rechecking = True
+        try:
+            attempt = await self._session.compute_plans(partial(self._try_to_plan, make_plan))
+        finally:
+            self._is_rechecking = False
+        if self._inputs is inputs:
+            self._compare(attempt)
+
+    def _compare(self, attempt: _Attempt) -> None:
+        self._note(attempt)
+        latest = attempt.plan
+        if latest is None or attempt.is_waiting:
             return
         was_not_confirmable = self.is_waiting or self.plan.blocking_checks
         is_same_and_safe = self.plan.is_repeated_by(latest) and latest.impact.grade is SafetyGrade.SAFE
@@ -112,15 +152,18 @@ class ShownPlan:
         self.is_waiting = False
         self._is_settled = True
 
-    def _try_to_plan(self) -> Plan | None:
-        self._inputs = PlanInputs(self._session.snapshot)
-        self._is_settled = False
-        self.error = None
+    def _try_to_plan(self, make_plan: Callable[[], Plan]) -> _Attempt:
+        inputs = PlanInputs(self._session.snapshot)
         try:
-            return self._make_plan()
+            plan = make_plan()
         except PlanError as error:
-            self.error = error
-            return None
+            return _Attempt(inputs, error=error)
+        return _Attempt(inputs, plan, is_waiting=self._data_wait.is_waiting(plan, inputs.snapshot))
+
+    def _note(self, attempt: _Attempt) -> None:
+        self._inputs = attempt.inputs
+        self._is_settled = False
+        self.error = attempt.error
 
 
 class PlanInputs:

@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
@@ -66,7 +67,8 @@ async def drain_as_alice(session: Session, world: World) -> None:
 
 async def wait_for_plan(session: Session, action: str, target: str = "app2") -> Plan:
     waiter = FreshDataWaiter(session.plan_on_snapshot)
-    return await waiter.wait_for_plan(lambda: session.make_plan(action, target), lambda: session.snapshot)
+    make_plan = partial(session.compute_plans, partial(session.make_plan, action, target))
+    return await waiter.wait_for_plan(make_plan, lambda: session.snapshot)
 
 
 def list_unread(plan: Plan) -> dict[str, str]:

@@ -1,6 +1,7 @@
 """The actions for the selected rows, with the reason if one is unavailable."""
 
 import asyncio
+from functools import partial
 from typing import ClassVar
 
 from textual import on
@@ -15,6 +16,7 @@ from textual.widgets.option_list import Option
 from console.base.system.error import OperatorError
 from console.change.actions.members.promote import resolve_promote_alias
 from console.change.planning.data_wait import FreshDataWaiter
+from console.change.planning.large_sites import is_large
 from console.change.planning.registry import find_action
 from console.change.values.action import Action
 from console.tui import shell_command as shell
@@ -67,7 +69,8 @@ class ActionMenu(ModalScreen[str | None]):
         self._data_waits = {action.name: FreshDataWaiter(feed.session.plan_on_snapshot) for action in self._offers}
         self._typed = ""
         self._cluster_changed = asyncio.Event()
-        if len(targets) == 1:
+        self._needs_thread = len(targets) > 1 or is_large(feed.session.snapshot)
+        if not self._needs_thread:
             self._check_actions()
         self._options = OptionList(compact=True)
         self._options.add_options(self._make_options())
@@ -88,11 +91,10 @@ class ActionMenu(ModalScreen[str | None]):
         for name in ("scroll_y", "virtual_size"):
             self.watch(self._options, name, self._redraw_footer)
         self.watch(self._options, "highlighted", self._show)
-        if len(self._targets) > 1:
-            self._feed.change_signal.subscribe(self, lambda _: self._cluster_changed.set())
+        self._feed.change_signal.subscribe(self, lambda _: self._follow_cluster())
+        if self._needs_thread:
             self.run_worker(self._check_in_thread())
-        else:
-            self._feed.change_signal.subscribe(self, lambda _: self._check_actions())
+        if len(self._targets) == 1:
             self.run_worker(self._read_and_check())
 
     async def on_key(self, event: Key) -> None:
@@ -198,7 +200,13 @@ class ActionMenu(ModalScreen[str | None]):
     async def _read_and_check(self) -> None:
         """Read the targets, and check the actions again: services and spares are read rarely, but decide the result."""
         await self._feed.session.refresh_nodes(*self._targets)
-        self._check_actions()
+        self._follow_cluster()
+
+    def _follow_cluster(self) -> None:
+        if self._needs_thread:
+            self._cluster_changed.set()
+        else:
+            self._check_actions()
 
     def _make_options(self) -> list[Option]:
         return [Option(self._draw_action(action), id=action.name) for action in self._listed]
@@ -211,12 +219,14 @@ class ActionMenu(ModalScreen[str | None]):
         self._show()
 
     async def _check_in_thread(self) -> None:
-        """Check the actions in a thread, one round at a time: each target needs its own plan."""
+        """Check the actions in a thread, one round at a time: there are many plans, or they are large."""
         while True:
             self._cluster_changed.clear()
             for action in self._offers:
                 with catch_errors(self.app):
-                    self._refusals[action.name] = await asyncio.to_thread(self._find_refusal, action)
+                    find_refusal = self._feed.session.bind_to_snapshot(partial(self._find_refusal, action))
+                    if (refusal := await asyncio.to_thread(find_refusal)) is not None:
+                        self._refusals[action.name] = refusal
                     self._show()
             await self._cluster_changed.wait()
 

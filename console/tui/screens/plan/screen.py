@@ -248,12 +248,18 @@ class PlanScreen(Form[Run | None]):
 
     def _follow_cluster(self, shown: Snapshot) -> None:
         """Check the plan again if the newest snapshot needs that, also while the screens are paused."""
-        if self._shown.needs_recheck(self._feed.newest_snapshot or shown):
-            self._recheck()
-        else:
+        if not self._shown.needs_recheck(self._feed.newest_snapshot or shown):
             self._feed.session.keep_reading_for(self._shown.latest)
             self._change_layout.follow_cluster()
             redraw_text_blocks(self, "title")
+        elif self._shown.can_recheck_in_background:
+            self.run_worker(self._recheck_in_background())
+        else:
+            self._recheck()
+
+    async def _recheck_in_background(self) -> None:
+        await self._shown.recheck_in_background()
+        self._show()
 
     def _submit(self) -> None:
         self._shown.recheck()

@@ -244,10 +244,12 @@ class RunbookRunScreen(Screen[None]):
     def _follow_plan(self, shown: ShownPlan) -> None:
         session = self._feed.session
         with session.keep_snapshot():
-            if shown.needs_recheck(session.snapshot):
-                shown.recheck()
-            else:
+            if not shown.needs_recheck(session.snapshot):
                 session.keep_reading_for(shown.latest)
+            elif shown.can_recheck_in_background:
+                self.run_worker(shown.recheck_in_background())  # the next snapshot shows its result
+            else:
+                shown.recheck()
 
     def _show(self) -> None:
         if not self.is_attached:
