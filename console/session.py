@@ -1,7 +1,6 @@
 """One cluster as it is changed: plans, confirmations, runs and what they leave, the same for all front ends."""
 
 import asyncio
-import threading
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from functools import partial
@@ -35,7 +34,7 @@ from console.change.node_shell import ProgramRunner, find_shell_refusal, open_sh
 from console.change.planning.data_wait import FreshDataWaiter, PlanFactory
 from console.change.planning.draft import ConsoleRecords
 from console.change.planning.host_checks import list_questions
-from console.change.planning.large_sites import compute_for_site
+from console.change.planning.large_sites import is_large
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
 from console.change.planning.stored_plan_update import adapt_stored_plan
@@ -105,8 +104,6 @@ class Session(Monitor):
         self._baseline: tuple[Run, Baseline] | None = None
         self._reversals = ReversalStack()
         self._lock_queue = asyncio.Lock()
-        self._loop = asyncio.get_running_loop()
-        self._loop_thread = threading.current_thread()
         self._warned_run: Run | None = None
         self._started_targets: set[str] = set()
         self.drill_history = DrillHistory(state_dir, self.cluster)
@@ -341,29 +338,15 @@ class Session(Monitor):
 
     def make_plan(self, action: str, target: str, parameters: Mapping[str, ParameterValue] | None = None) -> Plan:
         """What an action would do in the current state, without network access. Raises PlanError."""
-        record_planning = partial(self.poller.record_planning, target, find_action(action).extra_reads)
-        if threading.current_thread() is self._loop_thread:
-            record_planning()
-        else:
-            self._loop.call_soon_threadsafe(record_planning)
+        self._call_in_loop(partial(self.poller.record_planning, target, find_action(action).extra_reads))
         return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
-
-    def bind_to_snapshot[ResultT](self, compute: Callable[[], ResultT]) -> Callable[[], ResultT]:
-        """Return a function that calls `compute` with the present snapshot kept, and that any thread may call."""
-        snapshot = self.snapshot
-
-        def compute_on_snapshot() -> ResultT:
-            with self.keep_snapshot(snapshot):
-                return compute()
-
-        return compute_on_snapshot
 
     async def compute_plans[ResultT](self, compute: Callable[[], ResultT]) -> ResultT:
         """Return the result of a function that plans on the present snapshot, without holding up the event loop."""
         with self.keep_snapshot():
-            snapshot = self.snapshot
-            bound = self.bind_to_snapshot(compute)
-        return await compute_for_site(snapshot, bound)
+            if not is_large(self.snapshot):
+                return compute()
+        return await self.compute_in_thread(compute)
 
     def keep_reading_for(self, plan: Plan) -> None:
         """Continue to read what a plan on screen depends on, as if it had just been made."""

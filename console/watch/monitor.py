@@ -100,9 +100,11 @@ class Advisor(Protocol):
 
 
 class _KeptSnapshot(threading.local):
-    """The snapshot of the innermost `keep_snapshot` of each thread."""
+    """The snapshot that the present thread keeps."""
 
     snapshot: Snapshot | None = None
+    loop: asyncio.AbstractEventLoop | None = None
+    """The event loop of the monitor, if that runs in another thread."""
 
 
 class Monitor:
@@ -184,17 +186,39 @@ class Monitor:
         return self._kept.snapshot or self._add_local_state(self.poller.snapshot())
 
     @contextmanager
-    def keep_snapshot(self, snapshot: Snapshot | None = None) -> Iterator[None]:
+    def keep_snapshot(self) -> Iterator[None]:
         """Make `snapshot` only once within this block, so that all its readers see the same state.
 
-        It must not await. Another thread must give the snapshot, because only the event loop may make one.
+        It must not await.
         """
         outer = self._kept.snapshot
-        self._kept.snapshot = snapshot or self.snapshot
+        self._kept.snapshot = self.snapshot
         try:
             yield
         finally:
             self._kept.snapshot = outer
+
+    async def compute_in_thread[ResultT](self, compute: Callable[[], ResultT]) -> ResultT:
+        """Call a function in a thread, where `snapshot` stays the present one: only the event loop may make another."""
+        snapshot = self.snapshot
+        loop = asyncio.get_running_loop()
+
+        def compute_on_snapshot() -> ResultT:
+            self._kept.snapshot = snapshot
+            self._kept.loop = loop
+            try:
+                return compute()
+            finally:
+                vars(self._kept).clear()
+
+        return await asyncio.to_thread(compute_on_snapshot)
+
+    def _call_in_loop(self, function: Callable[[], None]) -> None:
+        """Call a function at once; from `compute_in_thread`, let the event loop call it."""
+        if self._kept.loop:
+            self._kept.loop.call_soon_threadsafe(function)
+        else:
+            function()
 
     @property
     def activity(self) -> Activity | None:

@@ -181,8 +181,7 @@ class ObservationStore:
         if before and isinstance(before.view, LeaseView) and isinstance(stored, LeaseView) and self._lost_states:
             self._forget_ended_holds(before.view, stored, at_s)
         self._latest.put(key, Observation(stored, at_s, interval_s))
-        if not isinstance(view, Inspection):
-            self.reading_count += 1
+        self.reading_count += not isinstance(view, Inspection)
         self._diagnosed = None
         self._history.sample_if_due(at_s, lambda: self.get_recent_snapshot(at_s))
         return before is None or stored != before.view

@@ -224,8 +224,8 @@ class ActionMenu(ModalScreen[str | None]):
             self._cluster_changed.clear()
             for action in self._offers:
                 with catch_errors(self.app):
-                    find_refusal = self._feed.session.bind_to_snapshot(partial(self._find_refusal, action))
-                    if (refusal := await asyncio.to_thread(find_refusal)) is not None:
+                    refusal = await self._feed.session.compute_in_thread(partial(self._find_refusal, action))
+                    if refusal is not None:
                         self._refusals[action.name] = refusal
                     self._show()
             await self._cluster_changed.wait()
