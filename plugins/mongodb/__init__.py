@@ -16,7 +16,7 @@ from . import uri as uris
 from .client import Login, wait_for_event
 from .discovery import ReplicaSetDiscovery
 from .errors import DRIVER_ERRORS, get_error_message
-from .handover import Follower, format_step_down, prepare_sync_sources, require_primary, step_down
+from .handover import Follower, format_step_down, may_clients_write, prepare_sync_sources, require_primary, step_down
 from .history import read_history
 from .journal_copy import MongoJournalCopy
 from .lease import MongoLease
@@ -211,7 +211,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         self, address: str, *, period_s: int, catch_up_s: int, term: int, follow: Sequence[tuple[str, str]] = ()
     ) -> None:
         make_sender = partial(self._users.make_operator_sender, timeout_s=self._settings.deadline_s)
-        if follow:
+        if follow and await may_clients_write(self.list_written_collections):
             send_to_primary = await make_sender(address)
             await require_primary(send_to_primary, address, term)
             followers = [Follower(member, source, await make_sender(member)) for member, source in follow]

@@ -8,11 +8,12 @@ For some milliseconds the successor is not Primary yet and has no sync source; a
 time drops it as its source. A member that is told to use its current source also pauses for one second, but keeps it.
 
 This delays a step-down by a second or two, and makes long pauses of writes rare: see docs/project/measurements.md.
+It is left out if no client has written lately, because there is then nothing to pause.
 """
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 
 import msgspec
@@ -43,6 +44,9 @@ CATCH_UP_WAIT_S = 0.15
 """Seconds within which a member that replicates has applied the Primary's last write."""
 STEP_DOWN_DELAY_S = 0.75
 """Seconds into the pause of waiting members at which the Primary steps down, so that it ends after the election."""
+QUIET_PERIOD_S = 10.0
+"""After so long without a client's write, hardly any falls into a pause of half a second."""
+OPLOG_READ_TIMEOUT_S = 0.5
 OPLOG_NOOP_MESSAGE = "before a step-down"
 """The text of the oplog entry that makes the waiting members check their sync source."""
 
@@ -96,6 +100,15 @@ class Follower(msgspec.Struct):
         except DRIVER_ERRORS:
             self.attempts_left = 0
             return False
+        return True
+
+
+async def may_clients_write(list_written_collections: Callable[[float], Awaitable[list[str]]]) -> bool:
+    """Whether clients have written lately, or the oplog does not show that in time."""
+    try:
+        async with asyncio.timeout(OPLOG_READ_TIMEOUT_S):
+            return bool(await list_written_collections(QUIET_PERIOD_S))
+    except Refused, TimeoutError:
         return True
 
 

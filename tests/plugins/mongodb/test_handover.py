@@ -1,5 +1,6 @@
 """Preparing a step-down: which member replicates from which one, and when it is ready."""
 
+import asyncio
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -9,6 +10,7 @@ import pytest
 from bson import Timestamp
 from pymongo.errors import AutoReconnect, OperationFailure
 
+from console.api import Refused
 from plugins.mongodb import handover
 from plugins.mongodb.handover import Follower, prepare_sync_sources
 
@@ -194,3 +196,19 @@ async def test_the_successor_never_stands_still() -> None:
     three = Set([Mongod("db2", "db1"), Mongod("db3", "db2")])
     await three.line_up()
     assert three.stand_still == ["db3"]
+
+
+@pytest.mark.parametrize(
+    ("written", "delay_s", "is_prepared"),
+    [([], 0, False), (["shop.orders"], 0, True), (Refused("not authorized"), 0, True), ([], 5, True)],
+)
+async def test_the_members_are_prepared_unless_no_client_is_known_to_write(
+    written: list[str] | Refused, delay_s: float, is_prepared: bool
+) -> None:
+    async def list_written_collections(period_s: float) -> list[str]:
+        await asyncio.sleep(delay_s)
+        if isinstance(written, Refused):
+            raise written
+        return written
+
+    assert await handover.may_clients_write(list_written_collections) is is_prepared
