@@ -41,6 +41,18 @@ from console.ports.protocols.commands import DOWNLOAD_ARGV, Command
 FAILURE_LINES = 5
 
 
+async def read_download_hosts(context: RunbookContext, task: StageTask) -> dict[str, str]:
+    """Return a node of each machine for which the command of this stage is the proposed one."""
+    session = context.session
+    command = task.fill_placeholders(task.stage.download).strip()
+    if not command:
+        return {}
+    chosen = list_patch_hosts(context.progress.runbook, task.values, session.snapshot)
+    await session.poller.inspect(*map(CommandHostQuestion, chosen.values()))
+    snapshot = session.snapshot
+    return {name: node for name, node in chosen.items() if is_proposed_command(snapshot, node, command)}
+
+
 class Download:
     """One pass through the stage `download`."""
 
@@ -50,7 +62,6 @@ class Download:
         self._task = task
         self._is_cancelled = is_cancelled
         self._hosts: dict[str, str] = {}
-        """A node of each machine for which the command is the proposed one."""
 
     async def execute(self) -> AsyncIterator[RunbookEvent]:
         """Run the stage, and record its end. Raises StageError."""
@@ -74,11 +85,8 @@ class Download:
             await self._context.record(events.MachineOmitted(stage=self._task.key, machine=machine, message=reason))
         if warning := warn_of_own_machine(progress.runbook, self._task.values, snapshot, chosen, progress.id):
             yield self._make_event(warning)
-        if not (command := self._task.fill_placeholders(self._task.stage.download).strip()):
-            return
-        await self._session.poller.inspect(*map(CommandHostQuestion, chosen.values()))
+        self._hosts = await read_download_hosts(self._context, self._task)
         snapshot = self._session.snapshot
-        self._hosts = {name: node for name, node in chosen.items() if is_proposed_command(snapshot, node, command)}
         for name, node in chosen.items() if self._hosts else ():
             if problem := snapshot.get_inspection(CommandHostQuestion(node)).problem:
                 raise StageError(f"cannot download on {name}: {problem}. Retry when it answers")

@@ -22,7 +22,7 @@ def explain_omission(task: StageTask, snapshot: Snapshot, progress: RunbookProgr
 
 
 def will_be_omitted(task: StageTask, snapshot: Snapshot, progress: RunbookProgress) -> bool:
-    """Whether that is certain without a question to its hosts."""
+    """Whether it is certain that the stage is left out, without a question to its hosts."""
     stage = task.stage
     if explain_omission(task, snapshot, progress):
         return True

@@ -44,7 +44,7 @@ from console.change.runbook.deployment import (
     make_backup_number,
     read_unloaded_files,
 )
-from console.change.runbook.download import Download
+from console.change.runbook.download import Download, read_download_hosts
 from console.change.runbook.downtime import has_consent, is_confirmed_by_consent
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.error import (
@@ -57,7 +57,7 @@ from console.change.runbook.error import (
 )
 from console.change.runbook.failed_trial import TrialRepair
 from console.change.runbook.machine_log import RESTORED_NOTE
-from console.change.runbook.omission import explain_omission, will_be_omitted
+from console.change.runbook.omission import explain_omission
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
     DEFAULT_CHOICES,
@@ -156,7 +156,8 @@ class StageRunner:
         )
         reached = await self._add_target_facts(reached, task, snapshot)
         await self._context.record(replace(reached, process_ids=await read_process_ids(self._session, task)))
-        is_omitted = not has_begun and will_be_omitted(task, snapshot, progress)
+        omission = None if has_begun else await self._read_omission(task, snapshot)
+        is_omitted = bool(omission or (task.stage.download and not await read_download_hosts(self._context, task)))
         yield RunbookEvent(
             kind="stage", task=task, message=task.fill_placeholders(task.stage.says), is_omitted=is_omitted
         )
@@ -165,11 +166,12 @@ class StageRunner:
             yield RunbookEvent(kind="changed", task=task, message=change)
         if not has_begun:
             await self._check_reboot(task, snapshot)
-            if reason := explain_omission(task, snapshot, progress) or await self._prepare_reboot(task, snapshot):
+            if omission:
                 await self._patches.judge_reboot(task)
-                await self._context.record_stage_end(task, "left out", reason)
-                yield RunbookEvent(kind="left out", task=task, message=reason)
+                await self._context.record_stage_end(task, "left out", omission)
+                yield RunbookEvent(kind="left out", task=task, message=omission)
                 return
+            self._recheck_roles_before_reboot(task, snapshot)
             if seems_needless:
                 await self._check_trials(task)
             reboot_notes = explain_reboot(self._session.snapshot, task), self._patches.warn_before_reboot(task)
@@ -362,20 +364,29 @@ class StageRunner:
             if refusal := find_reboot_refusal(self._session.snapshot, nodes):
                 raise StageError(refusal)
 
-    async def _prepare_reboot(self, task: StageTask, snapshot: Snapshot) -> str:
-        """Why a reboot is left out; empty if it is not, or for other stages. Raises RecheckRequested."""
+    async def _read_omission(self, task: StageTask, snapshot: Snapshot) -> str | None:
+        """Return why the stage is left out; None if it is not. A host may be asked whether it needs its reboot."""
+        if reason := explain_omission(task, snapshot, self._progress):
+            return reason
         if not task.stage.reboot:
-            return ""
+            return None
         if reason := explain_needless_reboot(snapshot, task, self._progress):
             return reason
         if question := make_reboot_question(snapshot, task):
             result = (await self._context.read_cluster(question)).get_inspection(question).answer
             if result and result.is_passed:
                 return result.detail
-        if list_nodes_in_service(snapshot, task.nodes[0]) and task.key not in self._rechecked_keys:
+        return None
+
+    def _recheck_roles_before_reboot(self, task: StageTask, snapshot: Snapshot) -> None:
+        """Raise RecheckRequested once if a role of the machine is in service: a package may have started it again."""
+        if (
+            task.stage.reboot
+            and list_nodes_in_service(snapshot, task.nodes[0])
+            and task.key not in self._rechecked_keys
+        ):
             self._rechecked_keys.add(task.key)
-            raise RecheckRequested  # a package has started a service, whose stop is then repeated
-        return ""
+            raise RecheckRequested
 
     async def _compare(self, task: StageTask) -> tuple[Snapshot, tuple[str, ...]]:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted.
