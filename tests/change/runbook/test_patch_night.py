@@ -72,10 +72,12 @@ async def test_it_reboots_if_that_is_due_or_asked_for(
 ) -> None:
     hosts.work = install_kernel if has_kernel else lambda command: 0
     async with open_site(tmp_path) as session:
-        run, _ = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3", reboot=mode))
+        run, events = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3", reboot=mode))
         lines = [summarize_change(change) for change in list_past_changes(session.journal.read_records())]
     assert any("  reboot app3  done" in line for line in lines) == is_rebooted
     assert (run.progress.outcome, "app3: reboot" in hosts.log) == ("done", is_rebooted)
+    announced = {event.task.key for event in events if event.kind == "stage" and not event.is_omitted}
+    assert not announced & {event.task.key for event in events if event.kind == "left out"}
 
 
 async def test_an_automatic_reboot_says_why(tmp_path: Path, hosts: SimulatedHosts) -> None:
