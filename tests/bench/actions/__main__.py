@@ -10,13 +10,13 @@ from tests.bench.actions.checkouts import prepare_checkouts
 from tests.bench.actions.lab_site import open_lab
 from tests.bench.actions.measurement import Measurement, find_median_s, measure, summarize
 from tests.bench.actions.site import BenchSite
-from tests.bench.actions.tools import JOBS, Ansible, Console, Tool
+from tests.bench.actions.tools import HOST_JOBS, JOBS, LAB_JOBS, Ansible, Console, Tool
 from tests.guard import guard_this_run
 
 MODES = {
     "lab": "the jobs on the lab (the default)",
     "broken": "a rolling restart on the lab, from which app1 returns broken",
-    "hosts": "a rolling restart on booted hosts, with round trips of 20 ms",
+    "hosts": "a rolling restart and a patch night on booted hosts, with round trips of 20 ms",
 }
 LIGHT_REQUESTS_PER_S = 10
 """More would take CPU time from the tools that are timed."""
@@ -34,6 +34,7 @@ def compare_times(site: BenchSite, job: str, tools: Sequence[Tool], rounds: int)
             if result.exit_code:
                 sys.exit(f"{job} failed with {tool.name}, exit code {result.exit_code}:\n{result.output}")
             print(f"  {job}, {tool.name}: {result.duration_s:.1f} s", *result.failures[:1], file=sys.stderr)
+            print(*(line for line in result.output.splitlines() if ": out of service" in line), file=sys.stderr)
             results[tool.name].append(result)
     _print_results(job, results)
     share = find_median_s(results["this"]) / find_median_s(results[Ansible.name])
@@ -72,6 +73,8 @@ def main() -> None:
         parser.error("--rounds must be at least 1")
     if options.jobs and options.mode == "broken":
         parser.error("the mode broken has only one job; leave out --jobs")
+    if options.mode == "lab" and "patch-night" in (options.jobs or ()):
+        parser.error("the job patch-night needs the mode hosts")
     guard_this_run()
     ansible = Ansible(options.ansible_playbook)
     checkouts = prepare_checkouts(options.against)
@@ -79,7 +82,7 @@ def main() -> None:
     if options.mode == "broken":
         compare_harm(tools, options.rounds)
         return
-    open_site, jobs = (open_lab, JOBS) if options.mode == "lab" else (open_booted_site, ["rolling-restart"])
+    open_site, jobs = (open_lab, LAB_JOBS) if options.mode == "lab" else (open_booted_site, HOST_JOBS)
     with open_site() as site:
         for job in options.jobs or jobs:
             compare_times(site, job, tools, options.rounds)

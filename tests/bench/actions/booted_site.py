@@ -1,7 +1,7 @@
 """The site on booted hosts as a site of the benchmark.
 
-Alice runs the console on the bastion, with the permissions that it prints. Bob runs Ansible in the bastion's network,
-with sudo for everything. Both reach the hosts with SSH, and MongoDB directly.
+Alice runs the console on the bastion, and Bob runs Ansible in the bastion's network. Both have sudo for everything, as
+a patch needs. They reach the hosts with SSH, and MongoDB directly.
 """
 
 import asyncio
@@ -21,9 +21,12 @@ from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.files import UNITS
 from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE, Operator, install_checkout
 from tests.live.hosts.site.site import DIRECTORY_VARIABLE, Site
+from tests.live.hosts.small_site.machines import SOURCES
 
 ROUND_TRIP_S = 0.02
 NODES = (*BALANCERS, *APPS, *MEMBERS)
+OUTDATED_HOSTS = ("app1", "db1", "db2")
+"""The servers and members that have an update before each job."""
 NO_PAUSE_BETWEEN_ELECTIONS = "\n[safety]\nblock_s = 0\n"
 
 
@@ -41,6 +44,14 @@ class BootedSite(BenchSite):
         self._level_priorities()
         self._admit_console()
         self._admit_ansible()
+        script = f"{(SOURCES / 'repository.sh').read_text()}\ndpkg --purge sample; dpkg --install other_2.deb"
+        for host in (*APPS, *MEMBERS):
+            self._site.lab.run(host.name, "sh", "-ec", script, patience_s=120)
+
+    def settle(self) -> None:
+        for name in OUTDATED_HOSTS:
+            self._site.lab.run(name, "dpkg", "--install", "/srv/repository/other_1.deb", patience_s=60)
+        super().settle()
 
     def make_console_command(self, checkout: Path) -> list[str]:
         folder = install_checkout(self._layout.folder(BASTION) / "shared", checkout)
@@ -78,7 +89,7 @@ class BootedSite(BenchSite):
 
     def _admit_ansible(self) -> None:
         for host in NODES:
-            self._site.lab.write(host.name, "/etc/sudoers.d/bob", "bob ALL=(ALL:ALL) NOPASSWD: ALL\n")
+            self._site.lab.write(host.name, "/etc/sudoers.d/work", "alice,bob ALL=(ALL:ALL) NOPASSWD: ALL\n")
         keys = (f"{self._layout.service(host)} {self._layout.secret(f'{host.name}.pub')}" for host in NODES)
         self._known_hosts.write_text("".join(keys))
         password = self._layout.secret("operator.password")

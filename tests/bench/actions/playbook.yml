@@ -1,4 +1,4 @@
-# A rolling restart, as an administrator would write it. The tags select the shorter jobs.
+# A rolling restart, as an administrator would write it. The tags select the other jobs.
 
 - name: Restart the application servers
   hosts: servers
@@ -27,6 +27,11 @@
         validate: "{{ hostvars[item].haproxy }} -c -f %s"
       delegate_to: "{{ item }}"
       loop: "{{ groups.balancers }}"
+
+    - &patch
+      name: Install the updates
+      tags: [never, patch]
+      ansible.builtin.shell: "{{ update_command }}"
 
     - &restart
       name: Restart the service
@@ -68,6 +73,7 @@
     community.mongodb.mongodb_status: "{{ login }}"
     community.mongodb.mongodb_stepdown: "{{ login }}"
   tasks:
+    - *patch
     - *restart
     - *wait_for_port
 
@@ -96,6 +102,7 @@
           become: false
         - *wait_for_set
 
+    - *patch
     - *restart
     - *wait_for_port
     - *wait_for_set

@@ -1,6 +1,7 @@
 """The jobs, and the commands with which the console and Ansible do them."""
 
 import json
+import shlex
 import shutil
 import sys
 import tempfile
@@ -8,10 +9,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from plugins._commands.facts import UPDATE_COMMANDS
 from tests.bench.actions.site import BenchSite
 
 FOLDER = Path(__file__).parent
 ANSIBLE_PACKAGES = "ansible==15.1.0 pymongo==4.21.0"
+UPDATE_COMMAND = UPDATE_COMMANDS["apt-get"]
 
 
 class Job(NamedTuple):
@@ -23,7 +26,13 @@ JOBS = {
     "out-and-back": Job(["run maint app2", "run ready app2"], ["--limit app2 --tags out", "--limit app2 --tags back"]),
     "step-down": Job(["run step-down"], ["--limit primary --tags step-down"]),
     "rolling-restart": Job(["runbook run rolling-restart"], [""]),
+    "patch-night": Job(
+        [f"runbook run rolling-patch --param balancers=none --param {shlex.quote(f'command={UPDATE_COMMAND}')}"],
+        [f"--tags all,patch --extra-vars {shlex.quote(json.dumps({'update_command': UPDATE_COMMAND}))}"],
+    ),
 }
+HOST_JOBS = ("rolling-restart", "patch-night")
+LAB_JOBS = ("out-and-back", "step-down", "rolling-restart")
 
 
 class Console(NamedTuple):
@@ -33,7 +42,7 @@ class Console(NamedTuple):
     def list_commands(self, site: BenchSite, job: Job) -> list[list[str]]:
         console = site.make_console_command(self.checkout)
         confirmation = ["--reason=a benchmark", f"--confirm={site.name}"]
-        return [[*console, *arguments.split(), *confirmation] for arguments in job.console_arguments]
+        return [[*console, *shlex.split(arguments), *confirmation] for arguments in job.console_arguments]
 
 
 class Ansible:
@@ -61,7 +70,7 @@ class Ansible:
             f"--inventory={inventory}",
             str(FOLDER / "playbook.yml"),
         ]
-        return [[*ansible, *arguments.split()] for arguments in job.playbook_arguments]
+        return [[*ansible, *shlex.split(arguments)] for arguments in job.playbook_arguments]
 
 
 type Tool = Console | Ansible
