@@ -11,6 +11,7 @@ Example: app3 fails while `restart app2` waits for the sessions of app2. By rule
 """
 
 from collections.abc import Sequence
+from functools import partial
 
 from msgspec.structs import replace
 
@@ -27,6 +28,7 @@ from console.change.journal import events
 from console.change.operations.members.other_members import describe_foreign_change
 from console.change.operations.nodes.host_checks import check_hosts, list_step_inspections
 from console.change.planning.judgement import has_impact_ahead, judge_operations
+from console.change.planning.large_sites import compute_for_site
 from console.change.values.events import EventKind
 from console.change.values.plan import Check, Step, describe_blocking_checks
 from console.cluster.fault_tolerance.impact import Impact
@@ -95,13 +97,14 @@ class StepGate:
         """Wait until nothing is in the way, at most until the timeout, a stop of the run, or worse service."""
         question = step.precondition.question if step.precondition else None
 
-        def find_problem() -> str | None:
+        async def find_problem() -> str | None:
             if question:
                 self._poller.inspector.request(question)
             snapshot = self._make_snapshot_before(number)
             unmet = _find_unmet_precondition(step, snapshot)
             if unmet is None:
-                return self._judge(judged_steps, snapshot, is_rollback=is_rollback)
+                judge = partial(self._judge, judged_steps, snapshot, is_rollback=is_rollback)
+                return await compute_for_site(snapshot, judge)
             if _has_election_done_step(step, snapshot):
                 return None
             return unmet

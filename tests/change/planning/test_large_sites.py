@@ -58,6 +58,7 @@ async def test_a_run_makes_no_plan_in_the_event_loop(site: tuple[Session, World]
 
 async def test_an_open_plan_follows_a_fault(site: tuple[Session, World], plans_in_loop: list[bool]) -> None:
     session, world = site
+    await session.refresh_for_plan("drain", "app2")
     shown = ShownPlan(session, partial(session.make_plan, "drain", "app2"))
     plans_in_loop.clear()
     world.health["app3"] = Health.DOWN
