@@ -22,23 +22,48 @@ COPYING_STATES = (MemberState.STARTUP, MemberState.STARTUP2)
 
 def can_have_caused_failure(plan: Plan, before: Snapshot, now: Snapshot) -> bool:
     """Whether the run can have caused what clients get `now`. `before` is the cluster before the first step."""
-    name = plan.target
-    is_server = any(snapshot.find_server_of_service(name) for snapshot in (before, now))
-    is_balancer = now.find_balancer_of_service(name) is not None
-    is_member = any(snapshot.find_member_of_service(name) for snapshot in (before, now))
-    stops_service = any(step.op.stopped_service for step in plan.steps)
     has_address_broken = bool(_list_rejected_probes(now) - _list_rejected_probes(before))
-    if is_balancer and not (is_server or is_member) and _is_standby(before, name) and _is_standby(now, name):
+    roles = _list_roles(plan.target, before, now)
+    if roles == {"balancer"} and _is_standby(before, plan.target) and _is_standby(now, plan.target):
+        return False  # rule 1
+    if roles == {"member"}:
+        if _only_copies_data(before, now, plan.target):
+            return False  # rule 1
+        return _stops_service(plan) or not has_address_broken  # rule 2
+    if has_address_broken:
+        return True
+    if _has_returned_working_server(plan, roles, before, now):
+        return False  # rule 4
+    if _are_writes_stopped(now) and not _are_writes_stopped(before):
+        return "member" in roles or _stops_service(plan)  # rule 3
+    return True
+
+
+def _list_roles(name: str, before: Snapshot, now: Snapshot) -> set[str]:
+    """Return the roles that the service of this node has, or had before the run."""
+    roles = set()
+    if before.find_server_of_service(name) or now.find_server_of_service(name):
+        roles.add("server")
+    if before.find_member_of_service(name) or now.find_member_of_service(name):
+        roles.add("member")
+    if now.find_balancer_of_service(name):
+        roles.add("balancer")
+    return roles
+
+
+def _stops_service(plan: Plan) -> bool:
+    return any(step.op.stopped_service for step in plan.steps)
+
+
+def _has_returned_working_server(plan: Plan, roles: set[str], before: Snapshot, now: Snapshot) -> bool:
+    """Whether the run has only returned a server, which serves every request while its peers fail."""
+    server = now.find_server_of_service(plan.target)
+    if server is None or not plan.effect.returns_to_service:
         return False
-    if is_member and not (is_server or is_balancer):
-        return not _only_copies_data(before, now, name) and (stops_service or not has_address_broken)
-    server = now.find_server_of_service(name)
-    starts_other_role = (is_member or is_balancer) and any(step.op.started_service for step in plan.steps)
-    only_returns_server = plan.effect.returns_to_service and not starts_other_role
-    if server and only_returns_server and ReturnedServer(name=server.name, before=before).serves_while_peers_fail(now):
-        return has_address_broken
-    have_writes_stopped = _are_writes_stopped(now) and not _are_writes_stopped(before)
-    return is_member or stops_service or has_address_broken or not have_writes_stopped
+    starts_other_role = roles != {"server"} and any(step.op.started_service for step in plan.steps)
+    if starts_other_role:
+        return False
+    return ReturnedServer(name=server.name, before=before).serves_while_peers_fail(now)
 
 
 def _are_writes_stopped(snapshot: Snapshot) -> bool:
