@@ -189,5 +189,6 @@ from console.base.system.waiting import wait_for_shared as wait_for_shared, wait
 from console.base.toml.textfile import decode_text as decode_text, suggest_replacement as suggest_replacement
 from console.watch.polling.pace import AdaptiveInterval as AdaptiveInterval, strip_measurements as strip_measurements
 from console.cluster.snapshot.questions import BackupLock as BackupLock, OperationSearch as OperationSearch
+from console.base.values.reason import NO_REASON as NO_REASON
 
 BalancerRoute = _Route

@@ -8,6 +8,7 @@ from console.base.system.proxy_protocol import open_proxied_connection as open_p
 from console.base.values.address import is_loopback as is_loopback
 from console.base.values.address import join_address as join_address
 from console.base.values.reason import TUNNEL_FAILURES as TUNNEL_FAILURES
+from console.base.values.reason import ReasonError as ReasonError
 from console.base.values.text import pluralize as pluralize
 from console.cluster.merging.unmanaged import IMPLICIT_BACKEND_NAME as IMPLICIT_BACKEND_NAME
 from console.cluster.merging.unmanaged import make_assumed_entry as make_assumed_entry

@@ -324,7 +324,7 @@ def make_failed_health_view(
 
     `is_own_report`: the server has answered that it has a fault.
     """
-    cause = api.classify(str(problem))
+    cause = problem.reason
     reason = api.Reason(api.clean(mask_secrets(cause.problem, hide)), cause.code, fix=cause.fix)
     return api.HealthView(
         server=server,

@@ -12,7 +12,17 @@ lazy import html
 
 import msgspec
 
-from console.api import Context, ProbeFailure, ProbeReply, Secret, ShellError, fetch_certificate, open_connection
+from console.api import (
+    NO_REASON,
+    Context,
+    ProbeFailure,
+    ProbeReply,
+    Reason,
+    Secret,
+    ShellError,
+    fetch_certificate,
+    open_connection,
+)
 from console.internal_api import COUNTED_PROBE_AGENT, SERIES_PROBE_AGENT
 from plugins._shared.http.chain_check import find_chain_defect
 from plugins._shared.http.settings import LOOPBACK_HOSTS, EndpointSettings, RequestError, Response
@@ -167,11 +177,11 @@ class URLProbe:
             cause = problem.__context__
             code = cause.verify_code if isinstance(cause, ssl.SSLCertVerificationError) else None
             failure = ProbeFailure.EXPIRED if code == CERTIFICATE_EXPIRED_CODE else ProbeFailure.UNREACHED
-            return ProbeReply(failure=failure, reason=str(problem), setup_fix=self._find_setup_fix(code))
+            return ProbeReply(failure=failure, reason=problem.reason, setup_fix=self._find_setup_fix(code))
         reason, is_inconclusive = self._find_problem(response)
         return ProbeReply(
             failure=ProbeFailure.ERROR if reason and not is_inconclusive else None,
-            reason=self._hide_secrets(reason),
+            reason=reason.convert_words(self._hide_secrets),
             latency_ms=response.latency_ms,
             certificate_expires_at=response.certificate_expires_at,
             status=response.status,
@@ -188,13 +198,10 @@ class URLProbe:
         return HOST_FIX if verify_code == IP_ADDRESS_MISMATCH_CODE else ""
 
     def _hide_secrets(self, text: str) -> str:
-        """Return the text with its secrets masked.
-
-        One without any stays the same object, because a Reason has a code.
-        """
+        """Return the text with its secrets masked."""
         return mask_secrets(text, [secret for secret in self._secrets if secret in text])
 
-    def _find_problem(self, response: Response) -> tuple[str, bool]:
+    def _find_problem(self, response: Response) -> tuple[Reason, bool]:
         """Why the answer is no success, and whether that may be normal at this address."""
         status = response.status
         if status == HTTPStatus.TOO_MANY_REQUESTS:
@@ -203,14 +210,14 @@ class URLProbe:
             # A site may set a cookie and redirect to the same page. A browser then gets the page; a probe does not.
             sets_cookie = "set-cookie" in response.headers
             if not (sets_cookie and status in self._statuses):
-                return f"HTTP {status}, a redirect to itself", sets_cookie and not self._statuses
+                return Reason(f"HTTP {status}, a redirect to itself"), sets_cookie and not self._statuses
         if status not in (self._statuses or DEFAULT_STATUSES):
             return response.describe_status(), status in REFUSAL_STATUSES and not self._statuses
         if self._text.encode() not in response.raw_body:
             is_cut = len(response.raw_body) > response.limit_bytes
             where = f" in its first {response.limit_bytes // 1024} KiB" if is_cut else ""
-            return f"the answer does not contain '{self._text}'{where}", False
-        return "", False
+            return Reason(f"the answer does not contain '{self._text}'{where}"), False
+        return NO_REASON, False
 
 
 def _collect_headers(settings: URLProbe.Settings) -> dict[str, str]:

@@ -10,7 +10,7 @@ lazy import keyring.errors
 from console.base.system.files import expand_home, read_limited
 from console.base.toml.textfile import decode_text
 from console.base.values.masking import SECRET_MASK, mask_passwords, mask_query, mask_values
-from console.base.values.reason import Reason, describe_timeout
+from console.base.values.reason import Reason, classify, describe_timeout
 
 MAX_SECRET_BYTES = 64 * 1024
 SECRET_SOURCES = ("env", "file", "keyring", "ask")
@@ -53,11 +53,11 @@ def describe_error(error: BaseException | None) -> str:
     return f"{type(error).__name__}: {hide_secrets(str(error))}"
 
 
-def describe_plugin_failure(error: Exception, timeout_s: float) -> str:
+def describe_plugin_failure(error: Exception, timeout_s: float) -> Reason:
     """Why a call of a plugin with this time limit has failed."""
     if isinstance(error, TimeoutError):
         return describe_timeout(timeout_s)
-    return f"its plugin failed: {describe_error(error)}"
+    return classify(f"its plugin failed: {describe_error(error)}")
 
 
 def get_typed_secrets(cluster_path: Path) -> dict[str, Secret]:

@@ -105,7 +105,7 @@ class HealthWithAge(Immutable, kw_only=True):
     """An observed health, which is UNKNOWN if the observation is stale."""
 
     health: Health
-    reason: str
+    reason: Reason
     age_s: float | None
 
 
@@ -122,7 +122,7 @@ def is_unanswered(view: View) -> bool:
             return view.asked and view.itself.health is Health.UNKNOWN
         case SpareView():
             return view.itself.health is Health.UNKNOWN
-        case LeaseView() if view.is_read_only or classify(view.reason).code is ReasonCode.MISSING_ROLE:
+        case LeaseView() if view.is_read_only or view.reason.code is ReasonCode.MISSING_ROLE:
             return False
         case HealthView() | BalancerView() | HostView() | LeaseView():
             return view.health is Health.UNKNOWN
@@ -137,7 +137,7 @@ def is_access_denied(view: View) -> bool:
 
 
 def assess_health(
-    observed: Observation[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float
+    observed: Observation[View] | None, health: Health, reason: Reason, now_s: float, stale_after_s: float
 ) -> HealthWithAge:
     """The health that was seen while it is fresh; UNKNOWN with the reason when it is old or was never seen."""
     if observed is None:

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from msgspec import field
 
 from console.base.values.immutable import Immutable, Uncompared
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 from console.cluster.snapshot import (
     Approval,
     Backend,
@@ -37,12 +38,12 @@ from console.cluster.snapshot.past import AutomaticRestart
 from console.cluster.snapshot.questions import Inspection
 
 
-class HealthView(Immutable, kw_only=True):
+class HealthView(WithReasons, kw_only=True):
     """The result of one application server's own health check."""
 
     server: str
     health: Health
-    reason: str = ""
+    reason: Reason = NO_REASON
     latency_ms: Uncompared[float | None] = None
     database: Health | None = None
     """The state of its database connection, as it reports it; None if it does not."""
@@ -66,12 +67,12 @@ class LogReading(Immutable, kw_only=True):
     """
 
 
-class BalancerView(Immutable, kw_only=True):
+class BalancerView(WithReasons, kw_only=True):
     """Everything from one read of one load balancer."""
 
     balancer: str
     health: Health
-    reason: str = ""
+    reason: Reason = NO_REASON
     is_managed: bool = True
     """Whether the plugin reaches the load balancer itself; otherwise it reads the servers."""
     version: str = ""
@@ -150,12 +151,12 @@ class MemberView(Immutable, kw_only=True):
     """What this member knows about the whole set."""
 
 
-class HostView(Immutable, kw_only=True):
+class HostView(WithReasons, kw_only=True):
     """The result of one read of a host."""
 
     node: str
     health: Health
-    reason: str = ""
+    reason: Reason = NO_REASON
     cpus: int | None = None
     memory_bytes: int | None = None
     memory_used_bytes: Uncompared[int | None] = None
@@ -248,12 +249,12 @@ class OldDataView(Immutable, kw_only=True):
     reason: str = ""
 
 
-class LeaseView(Immutable, kw_only=True):
+class LeaseView(WithReasons, kw_only=True):
     """The data shared by all consoles in the replica set: lease, holds, barred members, approvals."""
 
     health: Health
     """UP when it could be read."""
-    reason: str = ""
+    reason: Reason = NO_REASON
     lease: Lease | None = None
     holds: tuple[Hold, ...] = ()
     bars: tuple[Bar, ...] = ()
@@ -273,11 +274,11 @@ class ResolvedHostsView(Immutable, kw_only=True):
     """(host name, its IP addresses)."""
 
 
-class StandbysView(Immutable, kw_only=True):
+class StandbysView(WithReasons, kw_only=True):
     """The results of the probes at the own addresses of the load balancers that are up."""
 
     results: tuple[StandbyResult, ...] = ()
-    reason: str = ""
+    reason: Reason = NO_REASON
     """Why there are none."""
 
 

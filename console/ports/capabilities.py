@@ -5,6 +5,7 @@ from typing import Any, TypeGuard
 from msgspec.structs import replace
 
 from console.base.values.identity_cache import cache_by_identity
+from console.base.values.reason import NO_REASON
 from console.cluster.snapshot import Backend
 from console.cluster.views import BalancerView
 from console.ports.interface import list_missing_attributes
@@ -39,7 +40,7 @@ def _add_refusals(missing: list[type], backend: Backend) -> Backend:
     Each reason is in `unsupported`, and also in its `refuses_…` field if there is one.
     """
     if Persists in missing:  # the default of this field is not the plugin's own reason
-        backend = replace(backend, refuses_lines="")
+        backend = replace(backend, refuses_lines=NO_REASON)
     reasons = {
         CAPABILITIES[kind]: find_unsupported_reason(backend, kind) or (UNSUPPORTED_REASON if kind in missing else "")
         for kind in _list_protocols("balancer")

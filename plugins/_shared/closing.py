@@ -3,4 +3,6 @@
 Nobody would close such a connection, and its host may have been removed.
 """
 
-CLOSED_REASON = "the connections of this plugin are closed"
+from console.api import Reason, ReasonCode
+
+CLOSED_REASON = Reason("the connections of this plugin are closed", ReasonCode.CONNECTION_REFUSED)

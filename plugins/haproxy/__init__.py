@@ -102,7 +102,7 @@ class HAProxy(ServerCommands):
         self._config: Mapping[str, ProxyConfig] = {}
         self._pool_reader = PoolReader(context.name)
         self._is_silent = False
-        self._config_problem = ""
+        self._config_problem = api.NO_REASON
         self._config_due_s = float("-inf")
         self._file = ConfigurationFile(
             context.name, shell, settings, self._list_edited_files, self._next_start.read_process_facts
@@ -174,17 +174,18 @@ class HAProxy(ServerCommands):
             )
         except CommandNotSentError as problem:
             cause = await self._stop_detector.explain_failure(problem)
-            reason = str(cause)
+            reason = cause.reason
             pools: tuple[api.Backend, ...] = ()
             if cause.health is api.Health.DOWN:
                 await self._refresh_files()
-                reason = f"{reason}; {hint}" if (hint := self._state_files.explain_failed_start()) else reason
+                if hint := self._state_files.explain_failed_start():
+                    reason = api.Reason(f"{reason}; {hint}", reason.code)
                 pools = tuple(map(self._describe_stopped_backend, self._list_configured_backends()))
             return api.BalancerView(balancer=self._name, health=cause.health, reason=reason, pools=pools)
         except NoAnswerError as problem:
-            reason = str(problem)
+            reason = problem.reason
         except ParseError as problem:
-            reason = f"cannot read the answer of HAProxy: {problem}"
+            reason = problem.reason.add_context("cannot read the answer of HAProxy")
         return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     def _add_files(self, backend: api.Backend, states: ServerStates) -> api.Backend:
@@ -375,12 +376,12 @@ class HAProxy(ServerCommands):
             process = await self._next_start.read_process_facts(list_variable_names(files))
             self._config = parse_backends(parse_files(files, process))
             self._state_files.use_host_paths(self._config, self._next_start.known_files)
-            self._config_problem = ""
+            self._config_problem = api.NO_REASON
         except api.Refused as problem:  # outdated settings are better than none
-            self._config_problem = str(problem)
+            self._config_problem = problem.reason
         self._state_files.config = self._config
         self._state_files.config_problem = self._config_problem
-        is_late = api.classify(self._config_problem).code is api.ReasonCode.NO_ANSWER
+        is_late = self._config_problem.code is api.ReasonCode.NO_ANSWER
         self._config_due_s = time.monotonic() + (CONFIG_RETRY_INTERVAL_S if is_late else CONFIG_POLL_INTERVAL_S)
 
     async def _read_loaded_files(self, deadline_s: float) -> list[SourceFile]:
@@ -413,9 +414,9 @@ class HAProxy(ServerCommands):
         return result
 
 
-def _describe_missing(backends: Sequence[str], present: Sequence[str]) -> str:
+def _describe_missing(backends: Sequence[str], present: Sequence[str]) -> api.Reason:
     hint = f"; there are: {', '.join(present)}" if present else ""
-    return f"no backend {', '.join(backends)} with servers{hint}" if backends else ""
+    return api.Reason(f"no backend {', '.join(backends)} with servers{hint}") if backends else api.NO_REASON
 
 
 PROVIDES = {"balancer": HAProxy, "config": ConfigReader}

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from console.api import Immutable, parse_digits
+from console.internal_api import ReasonError
 
 StatsRow = Mapping[str, str]
 """One line of `show stat`, by column."""
@@ -26,7 +27,7 @@ NUMBER_CACHE_SIZE = 1024
 """Most numbers of an answer are the same for many servers."""
 
 
-class ParseError(Exception):
+class ParseError(ReasonError):
     """An invalid or incomplete answer."""
 
 

@@ -52,7 +52,7 @@ class ConfigurationFile:
         self._list_loaded_files = list_loaded_files
         self._read_process_facts = read_process_facts
         self._commands: CommandRunner | None = None
-        self._refusal: str = NO_CONFIG_REASON
+        self._refusal = NO_CONFIG_REASON
         """Why no file can be written."""
         if settings.config and shell:
             self._commands = CommandRunner(shell, COMMAND_TIMEOUT_S, sudo=settings.sudo, host=host)
@@ -86,11 +86,12 @@ class ConfigurationFile:
                 self._configuration = configuration
                 self._refusal, self._refusal_by_backend = await self._find_write_problems(configuration, self._lines)
         except Refused as refusal:
-            self._refusal = str(refusal)
+            self._refusal = refusal.reason
             self._lines = {}
         except TimeoutError:
             self.outdated |= was_outdated and configuration is None  # a proof waits for the new lines
-            self._refusal = f"the check whether haproxy.cfg is writable did not finish within {deadline_s:g} s"
+            problem = f"the check whether haproxy.cfg is writable did not finish within {deadline_s:g} s"
+            self._refusal = Reason(problem, ReasonCode.NO_ANSWER)
 
     async def check(self) -> None:
         """Raise Refused unless the files are accessible, and HAProxy accepts them."""
@@ -149,8 +150,8 @@ class ConfigurationFile:
         `disabled_at_start` has its running servers, and whether their lines disabled them when HAProxy started.
         """
         if lines := self._lines.get(backend.name):
-            refusal = self._refusal or self._refusal_by_backend.get(backend.name, "")
-            return replace(backend, refuses_lines=refusal, written=lines.servers, uneditable=lines.uneditable)
+            obstacle = self._refusal or self._refusal_by_backend.get(backend.name, "")
+            return replace(backend, refuses_lines=obstacle, written=lines.servers, uneditable=lines.uneditable)
         problem = f"no section for this backend in {api.join_names(self._configuration.paths)}"
         fix = "set `config` to all files and folders that HAProxy gets with `-f`"
         refusal = self._refusal or Reason(problem, ReasonCode.CONFIGURATION, fix=fix)
@@ -241,7 +242,7 @@ class ConfigurationFile:
 
     async def _find_write_problems(
         self, configuration: Configuration, backends: Mapping[str, BackendServerLines]
-    ) -> tuple[str, dict[str, str]]:
+    ) -> tuple[Reason, dict[str, str]]:
         """Why no file can be written, and why that of each backend cannot.
 
         This dry run starts several programs, so it is not repeated soon after a success with the same texts.
@@ -250,14 +251,16 @@ class ConfigurationFile:
         path_by_backend = {name: lines.header.path for name, lines in backends.items() if name not in owned}
         accepted, at_s = self._accepted
         if not path_by_backend or (configuration == accepted and time.monotonic() < at_s + RECHECK_INTERVAL_S):
-            return "", owned
+            return api.NO_REASON, owned
         paths = list(dict.fromkeys(path_by_backend.values()))
         results = await api.run_together(*(self._open(path).find_write_problem() for path in paths))
         problem_by_path = dict(zip(paths, results, strict=True))
         error = "" if all(results) else await self._make_checker("test").find_error(configuration)
         if not error and not any(results):
             self._accepted = configuration, time.monotonic()
-        return error or "", owned | {name: problem_by_path[path] or "" for name, path in path_by_backend.items()}
+        return api.classify(error or ""), owned | {
+            name: problem_by_path[path] or "" for name, path in path_by_backend.items()
+        }
 
     def _find_owner(self, configuration: Configuration, lines: BackendServerLines) -> str | None:
         """Why the lines of a backend are left to the tool that writes them."""

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from console import api
 from console.api import Reason, ReasonCode
+from console.internal_api import ReasonError
 from plugins._shared.closing import CLOSED_REASON
 from plugins._shared.host.closed_files import ClosedFiles
 from plugins._shared.host.local import LocalShell
@@ -25,7 +26,7 @@ SAFE_WORD_PATTERN = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
 SOCKET_ACCESS_FIX = "add this user to the group of the socket, or use `watchkeeper config roles --scripts`"
 
 
-class CommandNotSentError(Exception):
+class CommandNotSentError(ReasonError):
     """The command was not sent; the message has the reason."""
 
     def __init__(self, reason: str, health: api.Health = api.Health.UNKNOWN, *, may_be_stopped: bool = False) -> None:
@@ -35,7 +36,7 @@ class CommandNotSentError(Exception):
         """Whether a stopped HAProxy would cause this failure."""
 
 
-class NoAnswerError(Exception):
+class NoAnswerError(ReasonError):
     """The command was sent, but there was no complete answer."""
 
 

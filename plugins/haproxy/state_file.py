@@ -47,7 +47,7 @@ class StateFiles:
 
     def __init__(self, access: StateFileAccess | None, config_path: str) -> None:
         self.config: Mapping[str, ProxyConfig] = {}
-        self.config_problem = ""
+        self.config_problem = api.NO_REASON
         """Why the last read of haproxy.cfg has failed; `config` is then outdated or empty."""
         self.standard_path = name_own_file(config_path)
         self._access = access
@@ -152,7 +152,7 @@ class StateFiles:
         """
         if self.config or not self.config_problem:
             return None
-        is_closed = api.classify(self.config_problem).code is api.ReasonCode.PERMISSION_DENIED
+        is_closed = self.config_problem.code is api.ReasonCode.PERMISSION_DENIED
         if is_closed and (await self.read(self.standard_path)).lines is None:
             return None
         return f"its state file is unknown, because haproxy.cfg cannot be read: {self.config_problem}"

@@ -9,7 +9,7 @@ import time
 from collections.abc import Mapping
 from pathlib import PurePosixPath
 
-from console.api import Health, Reason, ReasonCode, classify
+from console.api import Health, Reason, ReasonCode
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.processes import HostProcess, Processes, resolve_paths
@@ -66,12 +66,12 @@ class ConnectFailureDiagnoser:
         configs = [file for process in processes for file in process.get_option_values("-f")]
         resolved = await resolve_paths(commands, [path, self._config, *listeners, *configs])
         if resolved[path] in map(resolved.get, listeners):
-            if classify(str(failure)).code is ReasonCode.TUNNEL_LOST:  # the socket was not even tried
+            if failure.reason.code is ReasonCode.TUNNEL_LOST:  # the socket was not even tried
                 return failure
             return CommandNotSentError(self._describe_listener(facts) or str(failure))
         matches = [_uses_config(process, self._config, resolved) for process in processes]
         if any(matches):
-            return CommandNotSentError(classify(str(failure)).add_context("HAProxy is running, but"))
+            return CommandNotSentError(failure.reason.add_context("HAProxy is running, but"))
         if failure.health is Health.DOWN:
             return failure
         # A listener in a container, or with a relative path such as `admin.sock`, may be this socket by another name.

@@ -78,9 +78,9 @@ class DataPlane:
             )
         except RequestError as problem:
             # HAProxy itself may still run without its API.
-            reason: str = api.classify(str(problem)).add_context("cannot read the Data Plane API")
+            reason = problem.reason.add_context("cannot read the Data Plane API")
         except api.MALFORMED as problem:
-            reason = f"unexpected answer from the Data Plane API: a value is missing or invalid ({problem})"
+            reason = api.Reason(f"unexpected answer from the Data Plane API: a value is missing or invalid ({problem})")
         return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
@@ -273,7 +273,7 @@ def _check_weight(weight: int) -> int:
     return weight
 
 
-def _describe_omissions(names: Sequence[str], stats: Mapping[str, object]) -> str:
+def _describe_omissions(names: Sequence[str], stats: Mapping[str, object]) -> api.Reason:
     """Why these backends are left out. A `listen` section has statistics, but is no backend for the API."""
     clauses = []
     if missing := [name for name in names if name not in stats]:
@@ -281,7 +281,7 @@ def _describe_omissions(names: Sequence[str], stats: Mapping[str, object]) -> st
     if listening := [name for name in names if name in stats]:
         problem = f"the servers of `listen {', '.join(listening)}` are not shown or changed"
         clauses.append(f"{problem}: the Data Plane API needs a `frontend` and a `backend` instead")
-    return "; ".join(clauses)
+    return api.Reason("; ".join(clauses))
 
 
 def _unwrap(answer: Any) -> Any:

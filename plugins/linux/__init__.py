@@ -57,7 +57,7 @@ class Linux:
                 self._read_metrics(commands, node), self._read_root_disk(commands), self._read_data_disk(commands, node)
             )
         except ReadError as problem:
-            return api.HostView(node=node, health=api.Health.UNKNOWN, reason=str(problem))
+            return api.HostView(node=node, health=api.Health.UNKNOWN, reason=problem.reason)
         return replace(view, disk_bytes=disk_bytes, disk_used_bytes=used_bytes, data_disk=data_disk)
 
     async def read_request_path(

@@ -117,7 +117,9 @@ class LinuxInstallation:
             output = await self._read(self._make_argv(kind, path))
         except ReadError as problem:
             is_optional = isinstance(problem, MissingFileError) and path in self._settings.optional_files
-            return api.ComparedItem(kind=kind, path=shown, read_error=str(problem), is_default_path_missing=is_optional)
+            return api.ComparedItem(
+                kind=kind, path=shown, read_error=problem.reason, is_default_path_missing=is_optional
+            )
         if kind is api.ComparedItemKind.VERSION and (match := re.match(VERSION_PATTERN, output)):
             return api.ComparedItem(kind=kind, path=shown, value=match[0])
         if match := DIGEST_PATTERN.match(output):
@@ -125,7 +127,7 @@ class LinuxInstallation:
             mark = _make_key_mark(match[1]) if kind is api.ComparedItemKind.KEY_FILE else ""
             return api.ComparedItem(kind=kind, path=shown, value=label, key_mark=mark)
         missing = "version number" if kind is api.ComparedItemKind.VERSION else "digest"
-        return api.ComparedItem(kind=kind, path=shown, read_error=f"no {missing} was found")
+        return api.ComparedItem(kind=kind, path=shown, read_error=api.Reason(f"no {missing} was found"))
 
     async def _detect_tasks(self) -> bool | None:
         settings = self._settings
@@ -160,7 +162,8 @@ class LinuxInstallation:
             owner = self._commands.as_user(command.run_as).with_watched_file(_find_path(argv))
             if await owner.is_allowed_by_sudo(argv):
                 return await owner.run(argv, privileged=True)
-        raise ReadError("permission denied; `watchkeeper config roles` prints the sudo rule, or type `:sudo`")
+        problem = "permission denied; `watchkeeper config roles` prints the sudo rule, or type `:sudo`"
+        raise ReadError(api.Reason(problem, api.ReasonCode.PERMISSION_DENIED))
 
     async def _list_sudo_commands(self, argv: list[str]) -> list[SudoCommand]:
         return await list_read_commands(self._commands, argv, _find_path(argv))

@@ -288,7 +288,7 @@ class MongoDB(MaintenanceMixin, ReconfigureMixin):
         for member in view.config:
             if address := self._find_trusted_address(member.address):
                 self._watch(address)
-        is_unresolved = api.classify(view.itself.reason).code is api.ReasonCode.UNRESOLVED_NAME
+        is_unresolved = view.itself.reason.code is api.ReasonCode.UNRESOLVED_NAME
         if is_unresolved and (node := self._find_node(view.address)):
             self._watch(get_node_address(node, self._uri.port))
         for queue in self._queues:

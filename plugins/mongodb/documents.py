@@ -76,7 +76,7 @@ def make_member_view(facts: MemberReadings) -> api.MemberView:
 
 
 def make_failed_view(
-    address: str, health: api.Health, reason: str, before: MemberReadings | None = None
+    address: str, health: api.Health, reason: api.Reason, before: MemberReadings | None = None
 ) -> api.MemberView:
     """The observation of a member that does not answer, with the reason and the names that it reported before."""
     status, config = (before.status or {}, before.config or {}) if before else ({}, {})
@@ -88,7 +88,7 @@ def make_failed_view(
     )
 
 
-def add_problem_to_view(view: api.MemberView, reason: str) -> api.MemberView:
+def add_problem_to_view(view: api.MemberView, reason: api.Reason) -> api.MemberView:
     """The observation of a member that answers only hello: its state is known, its health is not."""
     return replace(view, itself=replace(view.itself, health=api.Health.UNKNOWN, reason=reason))
 

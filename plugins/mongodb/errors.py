@@ -13,7 +13,7 @@ from pymongo.errors import (
     PyMongoError,
 )
 
-from console.api import Health, Reason, ReasonCode, Refused, TunnelError, Unclear, describe_timeout
+from console.api import Health, Reason, ReasonCode, Refused, TunnelError, Unclear, classify, describe_timeout
 
 BAD_VALUE_CODE = 2
 LOCK_TIMEOUT_CODE = 24
@@ -55,10 +55,10 @@ RECONFIGURE_REFUSALS = {
 """Messages for the error codes after which the configuration is certain to be unchanged."""
 
 
-def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[Health, str]:
+def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[Health, Reason]:
     """The health of a member that could not be queried, and the reason."""
     if isinstance(error, TunnelError):
-        return Health.UNKNOWN, str(error)
+        return Health.UNKNOWN, Reason(str(error), ReasonCode.TUNNEL_LOST)
     if failure := TUNNEL_ERROR_PATTERN.search(str(error)):
         code = ReasonCode.TUNNEL_LOST if int(failure[1]) == ENOLINK else ReasonCode.FORWARDING_FORBIDDEN
         return Health.UNKNOWN, Reason(failure[2], code)
@@ -78,7 +78,7 @@ def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[H
     if _is_timeout(error) or "timed out" in text or "timeout" in text:
         return Health.UNKNOWN, describe_timeout(timeout_s)
     problem = f"cannot query the member: {get_error_message(error)}"
-    return Health.UNKNOWN, Reason(problem, ReasonCode.NO_ANSWER) if "[errno " in text else problem
+    return Health.UNKNOWN, Reason(problem, ReasonCode.NO_ANSWER) if "[errno " in text else classify(problem)
 
 
 def _describe_tls_error(text: str) -> str:

@@ -87,12 +87,12 @@ class MongoLease:
                 rows = [row async for row in await leases.aggregate(LEASE_VIEW_PIPELINE)]
                 return parse_lease_view(rows, self._own_rid)
         except (api.Refused, api.Unclear) as error:
-            reason = str(error)
+            reason = error.reason
         if self._reader and time.monotonic() >= self._reader_paused_until_s:
             view = await self._reader.look()
             if view.health is api.Health.UP:
                 return replace(view, health=api.Health.UNKNOWN, reason=reason, is_read_only=True)
-            if api.classify(view.reason).code in (api.ReasonCode.MISSING_ROLE, api.ReasonCode.LOGIN_REFUSED):
+            if view.reason.code in (api.ReasonCode.MISSING_ROLE, api.ReasonCode.LOGIN_REFUSED):
                 self._reader_paused_until_s = time.monotonic() + PAUSE_AFTER_REFUSAL_S
         return api.LeaseView(health=api.Health.UNKNOWN, reason=reason)
 
@@ -282,9 +282,7 @@ class MongoLease:
         if isinstance(error, ServerSelectionTimeoutError):
             return api.Refused(api.Reason(f"cannot connect to {address}", api.ReasonCode.NO_ANSWER))
         if is_read:
-            return api.Unclear(
-                api.classify(errors.classify_connection_error(error, CALL_TIMEOUT_S)[1]).add_context(address)
-            )
+            return api.Unclear(errors.classify_connection_error(error, CALL_TIMEOUT_S)[1].add_context(address))
         return api.Unclear(f"{address} did not acknowledge the write: {errors.get_error_message(error)}")
 
 

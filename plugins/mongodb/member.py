@@ -14,6 +14,7 @@ from pymongo.errors import ConnectionFailure, PyMongoError
 
 from console.api import (
     MALFORMED,
+    NO_REASON,
     AdaptiveInterval,
     Health,
     MemberView,
@@ -107,8 +108,8 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         """Set by a pushed change, and by `stop`."""
         self._closing = False
         self._scheduler = MeasurementScheduler(MEASUREMENTS, lambda: format_monitor_grant(login, options), self._turns)
-        self._unreachable: tuple[Health, str] | None = (Health.UNKNOWN, Reason("not read yet", ReasonCode.NOT_READ))
-        self._status_error = ""
+        self._unreachable: tuple[Health, Reason] | None = (Health.UNKNOWN, Reason("not read yet", ReasonCode.NOT_READ))
+        self._status_error = NO_REASON
         """Why it answers hello but not replSetGetStatus."""
         self._was_read = False
         """Whether the first read has ended."""
@@ -202,7 +203,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         try:
             return replace(self._make_view(), asked=self._was_read)
         except MALFORMED as error:
-            return make_failed_view(self.address, Health.UNKNOWN, f"unexpected answer: {error}")
+            return make_failed_view(self.address, Health.UNKNOWN, Reason(f"unexpected answer: {error}"))
 
     def _make_view(self) -> MemberView:
         if self._hello is None:
@@ -229,13 +230,17 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         if self._unreachable:
             return self._with_cause(make_failed_view(self.address, *self._unreachable, facts))
         if self.is_in_other_replica_set:
-            reason = f"it belongs to another replica set (replicaSetId {self.set_id}): check its address and its data"
+            reason = Reason(
+                f"it belongs to another replica set (replicaSetId {self.set_id}): check its address and its data"
+            )
             return make_failed_view(self.address, Health.UNKNOWN, reason)
         view = make_member_view(facts)
         if self._status_error:
             return add_problem_to_view(view, self._status_error)
         if self._may_be_primary_of_other_set:
-            return add_problem_to_view(view, "it also answers as Primary, but its replica set ID is not read yet")
+            return add_problem_to_view(
+                view, Reason("it also answers as Primary, but its replica set ID is not read yet")
+            )
         return view
 
     def _find_clock_of_writes(self) -> TimedStatus | None:
@@ -257,7 +262,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         # The limit closes no open connection, so it does not explain the loss of a member that was far from it.
         may_be_full = connections is None or connections.is_near_limit
         closing_s = time.monotonic() - since_s if since_s is not None and may_be_full else None
-        expired = classify(view.itself.reason).code is ReasonCode.CERTIFICATE_EXPIRED
+        expired = view.itself.reason.code is ReasonCode.CERTIFICATE_EXPIRED
         return replace(
             view, itself=replace(view.itself, certificate_expired=expired, rejecting_clients_for_s=closing_s)
         )
@@ -287,8 +292,8 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self._has_lost_connection = True
         self._unreachable = classify_connection_error(event.reply, self._timeout_s)
         if failure := get_tunnel_failure(self._tunnel, self.address):
-            self._unreachable = Health.UNKNOWN, failure
-        closed = classify(self._unreachable[1]).code is ReasonCode.CONNECTION_CLOSED
+            self._unreachable = Health.UNKNOWN, classify(failure)
+        closed = self._unreachable[1].code is ReasonCode.CONNECTION_CLOSED
         self._closing_since_s = (self._closing_since_s or time.monotonic()) if closed else None
         self._publish(self.view)
 
@@ -382,7 +387,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
         The reads of a silent member do not wait for each other, because each of them takes long.
         """
-        is_refusal = classify(self._status_error).code is ReasonCode.LOGIN_REFUSED
+        is_refusal = self._status_error.code is ReasonCode.LOGIN_REFUSED
         is_silent = self._was_read and (self._unreachable or (self._status_error and not is_refusal))
         return nullcontext() if is_silent else turns.take()
 
@@ -442,20 +447,20 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
                 await self._calls.run_shielded(
                     self._read_state(hello, reread=current is None), deadline_s - time.monotonic()
                 )
-            self._status_error = ""
+            self._status_error = NO_REASON
         except DRIVER_ERRORS as error:
             health, reason = classify_connection_error(error, self._timeout_s)
-            if classify(reason).code in TUNNEL_FAILURES:
+            if reason.code in TUNNEL_FAILURES:
                 self._unreachable = health, reason
             elif not is_connection_error(error):
-                self._status_error = self._describe_refusal(error)
+                self._status_error = classify(self._describe_refusal(error))
             elif hello is not None and health is not Health.DOWN:
                 self._status_error = reason  # it answers hello, but is too busy to return its status
             else:
                 # A closed port found by the monitor is more precise than the timeout of this call.
                 self._unreachable = self._unreachable or (health, reason)
         except (BSONError, *MALFORMED) as error:
-            self._status_error = f"unexpected answer: {type(error).__name__}: {error}"
+            self._status_error = Reason(f"unexpected answer: {type(error).__name__}: {error}")
         return hello
 
     async def requires_login(self) -> bool | None:
@@ -469,7 +474,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
 
     def explain_unknown_login(self) -> Reason:
         """Why `requires_login` has no answer."""
-        reason = classify(self._unreachable[1]) if self._unreachable else describe_timeout(self._timeout_s)
+        reason = self._unreachable[1] if self._unreachable else describe_timeout(self._timeout_s)
         return reason.add_context(f"cannot read whether {self.address} requires a login")
 
     async def close(self) -> None:
@@ -478,13 +483,13 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         finally:
             await run_together(*(client.close() for client in (self._main, self._anonymous) if client))
 
-    def _explain_no_answer(self) -> tuple[Health, str]:
+    def _explain_no_answer(self) -> tuple[Health, Reason]:
         """Why there is no answer yet; a member that requires TLS or rejects the certificate closes the connection.
 
         So does a proxy in front of a member that is down: then other members answer.
         """
         health, reason = self._unreachable or (Health.UNKNOWN, Reason("no answer to hello yet", ReasonCode.NO_ANSWER))
-        if classify(reason).code is not ReasonCode.CONNECTION_CLOSED or self._others_answer():
+        if reason.code is not ReasonCode.CONNECTION_CLOSED or self._others_answer():
             return health, reason
         tls = any(name.startswith("tls") for name in self._options)
         hint = "reject the client certificate: check tlsCertificateKeyFile" if tls else "require TLS: add tls=true"

@@ -168,7 +168,7 @@ class SpareMemberReader:
                 return replace(spare, health=health, reason=reason)
             return replace(spare, health=api.Health.UNKNOWN, reason=describe_command_error(error, "nobody"))
         except (BSONError, *api.MALFORMED) as error:
-            reason = f"unexpected answer: {type(error).__name__}: {error}"
+            reason = api.Reason(f"unexpected answer: {type(error).__name__}: {error}")
             return replace(spare, health=api.Health.UNKNOWN, reason=reason)
 
     async def _query(self, spare: api.SpareMember) -> api.SpareMember:

@@ -5,7 +5,7 @@ from functools import partial
 
 from pymongo.errors import ConnectionFailure, PyMongoError
 
-from console.api import Health, MemberState, ReasonCode, Refused, Right, classify, run_together
+from console.api import Health, MemberState, ReasonCode, Refused, Right, run_together
 
 from . import rights
 from .client import Client, Login, make_client, make_read_client
@@ -107,7 +107,7 @@ class DatabaseUsers:
     def is_login_refused(self) -> bool:
         """Whether members refuse the monitoring user, and none accepts it."""
         members = [watch.view.itself for watch in self._watches.values()]
-        is_refused = any(classify(member.reason).code is ReasonCode.LOGIN_REFUSED for member in members)
+        is_refused = any(member.reason.code is ReasonCode.LOGIN_REFUSED for member in members)
         return is_refused and not any(
             member.health is Health.UP and member.state is not MemberState.ARBITER for member in members
         )

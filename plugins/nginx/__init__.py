@@ -97,10 +97,10 @@ class Nginx:
         except NotRunningError as problem:
             program = self._settings.program
             deadline_s = self._settings.deadline_s
-            health, reason = await explain_missing_master(self._commands, program, str(problem), deadline_s)
+            health, reason = await explain_missing_master(self._commands, program, problem.reason, deadline_s)
         except ReadError as problem:
             health = api.Health.UNKNOWN
-            reason = str(problem)
+            reason = problem.reason
         except TimeoutError:
             health = api.Health.UNKNOWN
             reason = api.describe_timeout(self._settings.deadline_s)
@@ -226,7 +226,7 @@ class Nginx:
         return api.BalancerView(
             balancer=self._name,
             health=api.Health.UP,
-            reason=f"no upstream {', '.join(missing)}" if missing else "",
+            reason=api.Reason(f"no upstream {', '.join(missing)}") if missing else api.NO_REASON,
             version=version.partition("/")[2].partition(" ")[0],
             uptime_s=process.uptime_s,
             process_id=process.master_pid,

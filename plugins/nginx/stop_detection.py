@@ -4,7 +4,7 @@ import asyncio
 import re
 from collections.abc import Sequence
 
-from console.api import Health
+from console.api import Health, Reason
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.processes import Processes, find_option_values, resolve_paths
@@ -15,17 +15,19 @@ CONF_PATH_PATTERN = re.compile(r"--conf-path=(\S+)")
 
 
 async def explain_missing_master(
-    commands: CommandRunner, program: Sequence[str], symptom: str, deadline_s: float
-) -> tuple[Health, str]:
+    commands: CommandRunner, program: Sequence[str], symptom: Reason, deadline_s: float
+) -> tuple[Health, Reason]:
     """Health and reason: DOWN only if no process on the host can belong to this nginx."""
     try:
         async with asyncio.timeout(deadline_s):
-            reason = await _check_stopped(commands, program)
+            doubt = await _check_stopped(commands, program)
     except ReadError as problem:
-        reason = str(problem)
+        return Health.UNKNOWN, Reason(f"{symptom}; {problem}", problem.reason.code)
     except TimeoutError:
-        reason = f"no list of processes within {deadline_s:g} s"
-    return (Health.UNKNOWN, f"{symptom}; {reason}") if reason else (Health.DOWN, f"nginx is not running: {symptom}")
+        doubt = f"no list of processes within {deadline_s:g} s"
+    if doubt:
+        return Health.UNKNOWN, Reason(f"{symptom}; {doubt}", symptom.code)
+    return Health.DOWN, Reason(f"nginx is not running: {symptom}", symptom.code)
 
 
 async def _check_stopped(commands: CommandRunner, program: Sequence[str]) -> str | None:

@@ -65,7 +65,7 @@ class NginxPlus:
                 balancer=self._name,
                 health=api.Health.UP,
                 endpoint=self._settings.url,
-                reason=f"no upstream {', '.join(missing)} with a zone" if missing else "",
+                reason=api.Reason(f"no upstream {', '.join(missing)} with a zone") if missing else api.NO_REASON,
                 version=str(info.get("version", "")),
                 process_id=int(info.get("ppid") or info["pid"]),
                 writable=not refusal,
@@ -79,9 +79,9 @@ class NginxPlus:
                 ),
             )
         except RequestError as problem:
-            return api.BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
+            return api.BalancerView(balancer=self._name, health=problem.health, reason=problem.reason)
         except api.MALFORMED as problem:
-            reason = f"{MALFORMED_RESPONSE_MESSAGE} ({problem})"
+            reason = api.Reason(f"{MALFORMED_RESPONSE_MESSAGE} ({problem})")
             return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from console.api import Permission, Refused, Secret, Tunnel, Unclear, Use, clean, wait_until
+from console.api import Permission, Reason, ReasonCode, Refused, Secret, Tunnel, Unclear, Use, clean, wait_until
 from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import reject_malformed
 from plugins._shared.http.api import ApiClient, describe_error
@@ -100,7 +100,9 @@ class Guest:
             interval_s=TASK_POLL_INTERVAL_S,
         )
         if task.get("status") != "stopped":
-            raise Unclear(f"task {upid} did not finish within {self._task_deadline_s:g} s")
+            raise Unclear(
+                Reason(f"task {upid} did not finish within {self._task_deadline_s:g} s", ReasonCode.NO_ANSWER)
+            )
         result = str(task.get("exitstatus") or "the task failed")
         self.warnings = await self._read_warnings(upid, result) if WARNINGS_PATTERN.fullmatch(result) else ""
         return None if result == "OK" or self.warnings else result or None

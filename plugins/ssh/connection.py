@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, cast
 
-from console.api import Completed, Reason, ReasonCode, ShellError, TaskOwner, classify, run_together, wait_for_shared
+from console.api import Completed, Reason, ReasonCode, ShellError, TaskOwner, run_together, wait_for_shared
 from plugins._shared.host.output import read_output
 from plugins.ssh.errors import explain_connect_error, explain_jump_error, explain_socket_error
 
@@ -100,7 +100,8 @@ class HostConnection:
             async with asyncio.timeout(timeout_s + TIMEOUT_MARGIN_S):
                 yield
         except TimeoutError:
-            raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s") from None
+            problem = f"{self.name}: {program} did not finish within {timeout_s:g} s"
+            raise ShellError(Reason(problem, ReasonCode.NO_ANSWER)) from None
         except (asyncssh.Error, OSError) as error:
             await asyncio.sleep(0)  # asyncssh marks a lost connection as closed in the next iteration
             if isinstance(error, asyncssh.ChannelOpenError) and self._connection and not self._connection.is_closed():
@@ -110,7 +111,8 @@ class HostConnection:
 
     def reject_killed(self, program: str, result: Completed, started_s: float, timeout_s: float) -> None:
         if result.status in TIMEOUT_STATUSES and time.monotonic() - started_s >= timeout_s:
-            raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s and was killed")
+            problem = f"{self.name}: {program} did not finish within {timeout_s:g} s and was killed"
+            raise ShellError(Reason(problem, ReasonCode.NO_ANSWER))
 
     async def _open_session(
         self, argv: Sequence[str], program: str, timeout_s: float
@@ -130,7 +132,7 @@ class HostConnection:
         try:
             return await self._sessions.open(start, timeout_s)
         except NoFreeSessionError as error:
-            raise ShellError(classify(str(error)).add_context(f"{self.name}: {program} was not started")) from None
+            raise ShellError(error.reason.add_context(f"{self.name}: {program} was not started")) from None
         except asyncssh.ChannelOpenError as error:
             raise ShellError(f"{self.name}: cannot run {program}: {error.reason}") from None
 
@@ -190,7 +192,7 @@ class HostConnection:
         except ShellError as problem:
             self._problem = str(problem)
             self._retry_at_s = time.monotonic() + self._backoff_s
-            is_unreachable = classify(self._problem).code in (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED)
+            is_unreachable = problem.reason.code in (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED)
             limit_s = MAX_UNREACHABLE_BACKOFF_S if is_unreachable else MAX_BACKOFF_S
             self._backoff_s = min(self._backoff_s * 2, limit_s)
             raise

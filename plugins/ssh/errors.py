@@ -69,7 +69,7 @@ def _explain_network_error(error: Exception, name: str, label: str, target: Targ
 
 def explain_jump_error(problem: ShellError, name: str, target: Target | None) -> str:
     """The problem, reported as that of the jump host if there is one."""
-    reason = classify(str(problem))
+    reason = problem.reason
     jump = target and target.proxy_jump
     return reason.add_context(f"{name}: jump host {jump} failed") if jump else reason
 

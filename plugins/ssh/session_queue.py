@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from console.api import Reason
+from console.internal_api import ReasonError
 
 from .library import asyncssh
 
@@ -20,7 +21,7 @@ OCCUPIED_REASON = Reason(
 NO_SESSION_REASON = "sshd refuses every session: check its `MaxSessions`"
 
 
-class NoFreeSessionError(Exception):
+class NoFreeSessionError(ReasonError):
     """Nothing was started; the message has the reason."""
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from msgspec import inspect
 
+from console.base.values.reason import Reason
 from console.change.drills.results import DrillResult
 from console.change.sharing.content import PlanInput, SharedRunContent
 from console.cluster.events.timeline_entry import StoredEvent, TimelineEntry
@@ -49,6 +50,8 @@ def describe_fields(types: dict[str, type] = STORED_TYPES) -> dict[str, dict[str
                     field["values"] += map(str, kind.values)
                 case inspect.StructType():
                     field["required"] = [part.encode_name for part in kind.fields if part.required]
+                case inspect.CustomType() if kind.cls is Reason:
+                    field["values"].append(inspect.StrType.__name__)
                 case _:
                     field["values"].append(type(kind).__name__)
     return fields

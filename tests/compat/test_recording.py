@@ -6,6 +6,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from console.base.values.reason import decode_reason
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.stored import StoredSnapshot
 from console.watch.recording.database import Table
@@ -39,7 +40,9 @@ def test_a_renamed_field_is_noticed() -> None:
 def test_everything_in_the_example_is_readable() -> None:
     with EXAMPLE.open() as database:
         rows = [row for part in list_segments(database) for row in read_documents(database, Table.SNAPSHOTS, part)]
-    primaries = [msgspec.json.decode(row.data, type=StoredSnapshot).replica_set.primary for row in rows]
+    primaries = [
+        msgspec.json.decode(row.data, type=StoredSnapshot, dec_hook=decode_reason).replica_set.primary for row in rows
+    ]
     assert list(dict.fromkeys(primary and primary.name for primary in primaries)) == ["db1", None, "db2"]
     [period], [incident] = EXAMPLE.list_periods(), EXAMPLE.read_incidents()
     assert (incident.title, incident.interruptions[0].duration_s) == ("db1 failed, db2 took over", 11.118)

@@ -127,7 +127,7 @@ FORMER_FIELDS_AND_ANSWERS: list[tuple[type[questions.Question], dict[str, Any], 
 
 def open_snapshot(*inspections: dict[str, Any]) -> Snapshot | None:
     fields = msgspec.json.decode(encode(calm())) | {"inspections": inspections}
-    return decode(msgspec.json.encode(fields), Snapshot)
+    return decode(msgspec.json.encode(fields, enc_hook=str.__str__), Snapshot)
 
 
 @pytest.mark.parametrize(("kind", "fields", "answer"), FORMER_FIELDS_AND_ANSWERS)

@@ -51,7 +51,7 @@ class MemoryLease:
         try:
             state = self._read_state()
         except api.Refused as problem:
-            return api.LeaseView(health=api.Health.UNKNOWN, reason=str(problem))
+            return api.LeaseView(health=api.Health.UNKNOWN, reason=problem.reason)
         lease = None
         holds = tuple(self._store.holds[name] for name in sorted(self._store.holds))
         if holder := self._store.state.holder:

@@ -170,7 +170,10 @@ class MemoryProbe(MemoryPort):
         election = self.world.vrrp_election
         hosts = election.elect_master_hosts() if address == VIRTUAL_ADDRESS else [address]
         if not hosts or not self.world.is_up(hosts[0]):
-            return api.ProbeReply(failure=api.ProbeFailure.UNREACHED, reason="connection refused")
+            return api.ProbeReply(
+                failure=api.ProbeFailure.UNREACHED,
+                reason=api.Reason("connection refused", api.ReasonCode.CONNECTION_REFUSED),
+            )
         return election.replies.get((hosts[0], address), api.ProbeReply(status=200, latency_ms=1.0))
 
     def get_port(self) -> int:

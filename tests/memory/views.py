@@ -10,7 +10,7 @@ from .world import DISABLED_MARK, SERVER_OPTIONS, STICKY_BY_BACKEND, BackendServ
 
 DRAIN_UNSUPPORTED_REASON = "drain is not supported"
 HEALTH_REASONS = {
-    api.Health.UP: "",
+    api.Health.UP: api.NO_REASON,
     api.Health.DOWN: api.Reason("connection refused", api.ReasonCode.CONNECTION_REFUSED),
     api.Health.UNKNOWN: api.describe_timeout(2),
 }
@@ -113,11 +113,11 @@ def make_spare_view(world: World, name: str) -> api.SpareView:
     health, reason = _get_health(world, name)
     if name in world.members:
         health = api.Health.UNKNOWN
-        reason = "already a member of the replica set"
+        reason = api.Reason("already a member of the replica set")
     return api.SpareView(itself=replace(world.spares[name], health=health, reason=reason))
 
 
-def _get_health(world: World, name: str) -> tuple[api.Health, str]:
+def _get_health(world: World, name: str) -> tuple[api.Health, api.Reason]:
     health = world.health.get(name, api.Health.UP)
     return health, HEALTH_REASONS[health]
 
@@ -136,7 +136,7 @@ def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
         lasts=maint_only,
         options=SERVER_OPTIONS,
         line=f"server {{server}} {{address}} {SERVER_OPTIONS} weight {{weight}}",
-        refuses_lines=refusal,
+        refuses_lines=api.classify(refusal),
         written=tuple(make_line_variants(server, line) for server, line in lines.items()),
         missing=() if maint_only else missing,
     )

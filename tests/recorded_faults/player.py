@@ -20,6 +20,7 @@ import time_machine
 
 from console.base.system.tasks import TaskOwner, list_recent_failures
 from console.base.values.outcome import Outcome
+from console.base.values.reason import decode_reason
 from console.change.repair.advisor import RepairAdvisor
 from console.cluster.events.changes import ChangeTracker
 from console.cluster.findings.unfinished_runs import UnfinishedChange
@@ -184,7 +185,9 @@ def _make_call(call: Call, *receivers: object) -> None:
     """Call the first receiver that has this method."""
     method, *_ = (getattr(receiver, call.method) for receiver in receivers if hasattr(receiver, call.method))
     types = _get_argument_types(method.__func__) | {"view": VIEW_TYPES.get(call.view_type)}
-    arguments = {name: msgspec.convert(value, types[name]) for name, value in call.arguments.items()}
+    arguments = {
+        name: msgspec.convert(value, types[name], dec_hook=decode_reason) for name, value in call.arguments.items()
+    }
     arguments |= {name: OPENED_S + arguments[name] for name in TIME_ARGUMENTS if name in arguments}
     if isinstance(arguments.get("view"), StoredInspection):
         [arguments["view"]] = restore_inspections([arguments["view"]])

@@ -7,7 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from console.base.values.reason import Reason, ReasonCode
+from console.base.values.reason import Reason, ReasonCode, decode_reason
 from console.cluster.snapshot import Health
 from console.cluster.views import HealthView, HostView
 from tests.outages.cases import FAULTS
@@ -69,7 +69,7 @@ def test_a_later_view_gets_its_defaults_and_the_code_of_its_reason() -> None:
 
     reason = Reason("it is silent", ReasonCode.NO_ANSWER, fix="start it", separator=": ")
     [call] = decode(make_document(HealthView(server="app1", health=Health.DOWN, reason=reason))).calls
-    view = msgspec.convert(call.arguments["view"], LaterView)
+    view = msgspec.convert(call.arguments["view"], LaterView, dec_hook=decode_reason)
     assert (view.added_field, view.reason, view.reason.code) == (7, "it is silent: start it", ReasonCode.NO_ANSWER)
 
 

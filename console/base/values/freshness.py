@@ -12,7 +12,7 @@ MAX_SPARE_MEMBER_AGE_S = 15.0
 It is higher because such a read includes logins to other hosts, and everything is read again before a start.
 """
 
-UNLISTED_REASON = "not in the cluster file"
+UNLISTED_REASON = Reason("not in the cluster file", ReasonCode.UNLISTED)
 NOT_READ_YET_REASON = Reason("not read yet", ReasonCode.NOT_READ)
 """The reason of every unknown state until the first read has ended."""
 
@@ -21,24 +21,24 @@ class HasReason(Protocol):
     """Anything that is read repeatedly."""
 
     @property
-    def reason(self) -> str:
+    def reason(self) -> Reason:
         """Why it is unknown or down."""
         ...
 
 
 def is_not_read_yet(part: HasReason) -> bool:
     """Whether the first read of this part has not ended yet."""
-    return classify(part.reason).code is ReasonCode.NOT_READ
+    return part.reason.code is ReasonCode.NOT_READ
 
 
-def get_reason(part: HasReason) -> str:
+def get_reason(part: HasReason) -> Reason:
     """Return the reason of a part without its full stop, for use within a sentence.
 
     The result keeps the code, which decides whether a plan waits for the next read.
     """
     if part.reason.endswith("."):
-        return Reason(part.reason.removesuffix("."), classify(part.reason).code)
-    return part.reason or "no reason given"
+        return Reason(part.reason.removesuffix("."), part.reason.code)
+    return part.reason or Reason("no reason given")
 
 
 def is_fresh(age_s: float | None) -> bool:

@@ -2,8 +2,12 @@
 
 from collections.abc import Callable
 from enum import StrEnum, auto
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Self
+
+from msgspec.structs import force_setattr
+
+from console.base.values.immutable import Immutable, get_field_types
 
 
 class ReasonCode(StrEnum):
@@ -34,6 +38,8 @@ class ReasonCode(StrEnum):
     """The host answers, and the program's own files are at fault."""
     FAULTY_CHECK = auto()
     """A health check has never worked, although its server serves clients."""
+    UNLISTED = auto()
+    """The node is not in the cluster file, so it is never read."""
 
 
 CONNECTION_FAILURES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)
@@ -82,6 +88,40 @@ class Reason(str):
         """The same reason after `context` and a colon."""
         return Reason(f"{context}: {self.problem}", self.code, fix=self.fix)
 
+    def convert_words(self, convert: Callable[[str], str]) -> Reason:
+        """The reason with the same code, and with `convert` applied to each part of its text."""
+        return Reason(convert(self.problem), self.code, fix=convert(self.fix), separator=convert(self.separator))
+
+
+NO_REASON = Reason("")
+"""The value of a field for a reason while nothing is wrong. Stored data and JSON have an empty text there."""
+
+
+class WithReasons(Immutable):
+    """The base of values with fields of the type `Reason`.
+
+    A plugin may give a plain text for such a field, and old stored data has one. It gets its code here, once.
+    """
+
+    def __post_init__(self) -> None:
+        for name in _list_reason_fields(type(self)):
+            text = getattr(self, name)
+            if type(text) is str:
+                force_setattr(self, name, classify(text))
+
+
+@cache
+def _list_reason_fields(kind: type[Immutable]) -> list[str]:
+    return [name for name, field_type in get_field_types(kind).items() if field_type is Reason]
+
+
+class ReasonError(Exception):
+    """The base of errors whose message is a reason."""
+
+    @property
+    def reason(self) -> Reason:
+        return classify(str(self))
+
 
 def describe_timeout(timeout_s: float) -> Reason:
     """The reason for a missing answer."""
@@ -93,7 +133,7 @@ def to_stored_text(text: str) -> str:
 
     This is an `enc_hook` for msgspec.
     """
-    if not isinstance(text, Reason):
+    if not text or not isinstance(text, Reason):
         return str.__str__(text)
     return STORED_PART_MARK.join(("", text.code, text.problem, text.separator, text.fix))
 
@@ -106,11 +146,16 @@ def from_stored_text(text: str) -> str:
     return text
 
 
+def decode_reason(kind: type, stored: object) -> Reason:
+    """Return the reason for a stored text. This is a `dec_hook` for msgspec. Raises TypeError for other values."""
+    if kind is not Reason or not isinstance(stored, str):
+        raise TypeError(f"expected a text, got {type(stored).__name__}")
+    return classify(from_stored_text(stored))
+
+
 def convert_words(text: str, convert: Callable[[str], str]) -> str:
     """The text with converted words; a reason keeps its code."""
-    if not isinstance(text, Reason):
-        return convert(text)
-    return Reason(convert(text.problem), text.code, fix=convert(text.fix), separator=convert(text.separator))
+    return text.convert_words(convert) if isinstance(text, Reason) else convert(text)
 
 
 def classify(message: str) -> Reason:
@@ -138,9 +183,13 @@ _PHRASES_BY_CODE = {
 
 Do not add phrases for messages of this project: give those a code.
 """
+_CODE_BY_STORED_TEXT = {"not read yet": ReasonCode.NOT_READ, "not in the cluster file": ReasonCode.UNLISTED}
+"""The reasons that earlier versions have stored without their code."""
 
 
 @lru_cache(maxsize=256)
 def _guess_reason(text: str) -> Reason:
+    if text in _CODE_BY_STORED_TEXT:
+        return Reason(text, _CODE_BY_STORED_TEXT[text])
     codes = (code for code, phrases in _PHRASES_BY_CODE.items() if any(phrase in text for phrase in phrases))
-    return Reason(text, ReasonCode.NOT_READ if text == "not read yet" else next(codes, ReasonCode.OTHER))
+    return Reason(text, next(codes, ReasonCode.OTHER))

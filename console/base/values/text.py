@@ -117,8 +117,8 @@ def _choose_sanitizer(kind: type) -> Callable[[Any], Any]:
         return _sanitize_tuple
     if issubclass(kind, Immutable):
         fields = get_field_types(kind)
-        texts = tuple(name for name, hint in fields.items() if hint is str)
-        others = tuple(name for name, hint in fields.items() if hint is not str and _may_contain_text(hint))
+        texts = tuple(name for name, hint in fields.items() if hint in (str, Reason))
+        others = tuple(name for name, hint in fields.items() if name not in texts and _may_contain_text(hint))
         limit = getattr(kind, "max_text_length", MAX_TEXT_LENGTH)
         return partial(_sanitize_fields, _make_getter(texts), texts, others, limit)
     return _keep
@@ -135,7 +135,8 @@ def _sanitize_text(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
         return clean(text, limit)
     if text.code is ReasonCode.CONFIGURATION:  # its fix is the next step, so a long error must not cut it off
         return Reason(clean(text.problem), text.code, fix=clean(text.fix))
-    limit = MAX_GRANT_TEXT_LENGTH if text.code is ReasonCode.MISSING_ROLE else MAX_TEXT_LENGTH
+    if text.code is ReasonCode.MISSING_ROLE:
+        limit = MAX_GRANT_TEXT_LENGTH
     return Reason(clean(text, limit), text.code)
 
 
@@ -162,7 +163,7 @@ def _sanitize_fields(
 
 
 def _sanitize_field(value: Any, limit: int) -> Any:
-    return _sanitize_text(value, limit) if type(value) is str else _sanitize(value)
+    return _sanitize_text(value, limit) if type(value) in (str, Reason) else _sanitize(value)
 
 
 def _make_getter(names: tuple[str, ...]) -> Callable[[Any], Iterable[str]]:

@@ -27,7 +27,7 @@ from console.base.secrets import hide_secrets
 from console.base.system.tasks import run_together
 from console.base.system.waiting import wait_until
 from console.base.values.immutable import Immutable
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import pluralize
 from console.change.engine.client_meter import ignore_measuring_errors
 from console.change.engine.service_guard import ServiceGuard
@@ -214,7 +214,7 @@ class ClientProof:
 
         A port that was open on the same host is closed for clients too, whatever old connections get.
         """
-        is_closed = any(classify(reply.reason).code is ReasonCode.CONNECTION_REFUSED for reply in failures)
+        is_closed = any(reply.reason.code is ReasonCode.CONNECTION_REFUSED for reply in failures)
         if is_closed and not any(step.op.moves_virtual_address for step in plan.steps):
             return False
         snapshot = self._poller.observe()

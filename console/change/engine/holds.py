@@ -6,10 +6,10 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.base.secrets import describe_error
+from console.base.secrets import describe_plugin_failure
 from console.base.system.waiting import wait_until
 from console.base.values.freshness import get_reason
-from console.base.values.reason import PASSING_CAUSES, classify, describe_timeout
+from console.base.values.reason import PASSING_CAUSES
 from console.base.values.times import format_time
 from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
@@ -103,7 +103,7 @@ async def _wait_for_holds(cluster: LiveCluster, store: LeaseStore) -> LeaseView:
     return await wait_until(
         lambda: _read_holds(cluster, store),
         MAX_WAIT_S,
-        holds=lambda view: view.health is Health.UP or classify(view.reason).code not in PASSING_CAUSES,
+        holds=lambda view: view.health is Health.UP or view.reason.code not in PASSING_CAUSES,
         interval_s=WAIT_INTERVAL_S,
     )
 
@@ -114,10 +114,8 @@ async def _read_holds(cluster: LiveCluster, store: LeaseStore) -> LeaseView:
     try:
         async with asyncio.timeout(MAX_WAIT_S):
             view = await store.look()
-    except TimeoutError:
-        view = LeaseView(health=Health.UNKNOWN, reason=describe_timeout(MAX_WAIT_S))
     except Exception as error:  # noqa: BLE001 - a plugin may raise anything
-        view = LeaseView(health=Health.UNKNOWN, reason=f"its plugin failed: {describe_error(error)}")
+        view = LeaseView(health=Health.UNKNOWN, reason=describe_plugin_failure(error, MAX_WAIT_S))
     cluster.poller.set_shared_state(view, read_s)
     return view
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from console.base.system.tasks import TaskOwner, report_failure, run_together
 from console.base.values.outcome import Outcome
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.change.journal import JournalError
 from console.change.journal.past_changes import read_newest_records
 from console.change.journal.run_state import list_begun_runs
@@ -303,7 +303,7 @@ def _list_unhealthy_nodes(snapshot: Snapshot) -> set[str]:
 
 def _list_exited_nodes(snapshot: Snapshot) -> set[str]:
     others: tuple[Balancer | Member, ...] = (*snapshot.balancers, *snapshot.replica_set.members)
-    refusing = {node.name for node in others if classify(node.reason).code is ReasonCode.CONNECTION_REFUSED}
+    refusing = {node.name for node in others if node.reason.code is ReasonCode.CONNECTION_REFUSED}
     return refusing | {server.name for server in snapshot.app_servers if has_exited(server)}
 
 

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from console.base.system.error import OperatorError
 from console.base.values.address import split
 from console.base.values.immutable import Immutable
-from console.base.values.reason import CONNECTION_FAILURES, classify
+from console.base.values.reason import CONNECTION_FAILURES
 from console.base.values.text import clean, join_names
 from console.change.actions.nodes.instructions import complete_instructions, describe_boot_fix
 from console.change.replacement.machines import NodePair
@@ -50,7 +50,7 @@ async def read_balancer_work(
             plugin_by_balancer.get(peers[0]), _open_hosts(plugins, snapshot, pair.new, peers)
         )
     except (Refused, ShellError) as problem:
-        if classify(str(problem)).code in CONNECTION_FAILURES and not gives_no_sign_of_life(snapshot, peers[0]):
+        if problem.reason.code in CONNECTION_FAILURES and not gives_no_sign_of_life(snapshot, peers[0]):
             raise OperatorError(f"Cannot compare {pair.new} with {peers[0]}: {problem}") from None
         by_hand = Instruction(f"Configure {pair.new} by hand, so that it takes the place of {pair.old}.")
         unchecked = Preparation(differences=(f"not checked: {problem}",), instructions=(by_hand,))

@@ -18,7 +18,7 @@ def explain_difference(shown: Plan, latest: Plan, before: Snapshot, now: Snapsho
             return f"{cause}, so this plan has changed."
         if shown.has_state_of(latest):
             return "The cluster has changed, so the steps of this plan are different now."
-        return f"The cluster has changed: {_join(shown.describe_difference(latest).split('; '))}."
+        return f"The cluster has changed: {_join(shown.list_differences(latest))}."
     if latest.blocking_checks:
         return f"This plan would now be refused: {latest.blocking_checks[0].describe()}."
     if not (worsening := describe_worsening(shown, latest)):

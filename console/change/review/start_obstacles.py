@@ -11,7 +11,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.base.system.process import describe_lock_holder
-from console.base.values.reason import PASSING_CAUSES, ReasonCode, classify
+from console.base.values.reason import NO_REASON, PASSING_CAUSES, ReasonCode
 from console.base.values.text import clean
 from console.change.engine.preflight import RECOVERY_HINT, find_blocking_run
 from console.change.journal import JournalError
@@ -29,8 +29,8 @@ def review_start(
     plan: Plan, snapshot: Snapshot, state_dir: Path, *, uses_lease: bool, cooldown_s: float
 ) -> RequiredConfirmation:
     """What `run` would need now; its plan has a failed check for each certain refusal. This reads the journal."""
-    if snapshot.lease_error and classify(snapshot.lease_error).code in (*PASSING_CAUSES, ReasonCode.MISSING_ROLE):
-        snapshot = replace(snapshot, lease_error="")
+    if snapshot.lease_error.code in (*PASSING_CAUSES, ReasonCode.MISSING_ROLE):
+        snapshot = replace(snapshot, lease_error=NO_REASON)
     required = find_required_confirmation(plan, snapshot, uses_lease=uses_lease, cooldown_s=cooldown_s)
     checks = (
         *_check_running_change(plan, snapshot, state_dir),

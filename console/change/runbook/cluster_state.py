@@ -88,7 +88,7 @@ def capture_state(snapshot: Snapshot) -> dict[str, Any]:
         "balancers": {balancer.name: _describe_balancer(balancer) for balancer in snapshot.balancers},
         "requests": _sum([pool.requests for pool in pools]),
         "errors": _sum([pool.errors for pool in pools]),
-        **msgspec.to_builtins(read_service(snapshot)),
+        **msgspec.to_builtins(read_service(snapshot), enc_hook=str.__str__),
         "outcomes": ServiceOutcomes.from_snapshot(snapshot).encode(),
     }
     full = core | {
@@ -96,7 +96,7 @@ def capture_state(snapshot: Snapshot) -> dict[str, Any]:
         "lag_s": {member.name: member.lag_s for member in snapshot.replica_set.members},
         "counters": {balancer.name: _read_counters(balancer, pools) for balancer in snapshot.balancers},
     }
-    return full if len(msgspec.json.encode(full)) <= MAX_STATE_BYTES else core
+    return full if len(msgspec.json.encode(full, enc_hook=str.__str__)) <= MAX_STATE_BYTES else core
 
 
 def list_outside_changes(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> Iterator[str]:

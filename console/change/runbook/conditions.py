@@ -6,7 +6,7 @@ from functools import partial
 from msgspec.structs import replace
 
 from console.base.values.freshness import MAX_OBSERVATION_AGE_S, is_fresh
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.change.actions.nodes.service import can_redirect_traffic
 from console.change.actions.pools.checks import check_health
@@ -68,7 +68,7 @@ def _check_remaining_servers(snapshot: Snapshot) -> Check:
 
 def _has_died(snapshot: Snapshot, server: AppServer) -> bool:
     """Whether the server's process is gone, or its host is silent too. One that waits for its database has not died."""
-    code = classify(server.reason).code
+    code = server.reason.code
     node = snapshot.find_node(server.name)
     is_silent = server.health is Health.UNKNOWN or code is ReasonCode.NO_ANSWER
     return code is ReasonCode.CONNECTION_REFUSED or (is_silent and node is not None and node.health is not Health.UP)
@@ -217,17 +217,22 @@ def check_restart_is_impossible(snapshot: Snapshot, target: str, boot_id: str = 
 def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     node = find_host(snapshot, target)
     current = node.boot_id if node else ""
-    value = "yes" if current != boot_id else "no, its boot ID is unchanged"
-    if not current or not boot_id:
-        value = f"unknown, its boot ID {'cannot be read' if not current else 'was not read before'}"
-    elif current == boot_id and node and not is_fresh(node.age_s):
-        value = "unknown, its boot ID was not read just now"  # the reading may be from before the reboot
+    if not current:
+        answer, cause = "unknown", "its boot ID cannot be read"
+    elif not boot_id:
+        answer, cause = "unknown", "its boot ID was not read before"
+    elif current != boot_id:
+        answer, cause = "yes", ""
+    elif node and not is_fresh(node.age_s):  # the reading may be from before the reboot
+        answer, cause = "unknown", "its boot ID was not read just now"
+    else:
+        answer, cause = "no", "its boot ID is unchanged"
     return Check(
         name=f"host of {target} rebooted",
         ok=bool(current and boot_id) and current != boot_id,
-        actual=value,
+        actual=f"{answer}, {cause}" if cause else answer,
         expected="yes",
-        failure=f"the host of {target} is not seen to have rebooted: {value.partition(', ')[2]}",
+        failure=f"the host of {target} is not seen to have rebooted: {cause}",
     )
 
 

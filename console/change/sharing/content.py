@@ -12,7 +12,7 @@ from console.base.system.process import RECORD_ORIGIN_KEY
 from console.base.values.immutable import Immutable
 from console.base.values.masking import mask_values
 from console.base.values.nested import map_texts
-from console.base.values.reason import from_stored_text, to_stored_text
+from console.base.values.reason import decode_reason, from_stored_text, to_stored_text
 from console.change.journal import events
 from console.change.journal.record import Record, make_fields, make_record
 from console.change.values.plan import Plan
@@ -141,6 +141,7 @@ def compress_json(value: object, secrets: Iterable[str] = ()) -> bytes:
 def decompress_json[DecodedT](packed: bytes, kind: type[DecodedT]) -> DecodedT:
     """Return the value in compressed JSON. Raises ValueError if it is damaged or of another type."""
     try:
-        return msgspec.json.decode(zlib.decompressobj().decompress(packed, MAX_UNCOMPRESSED_BYTES), type=kind)
+        document = zlib.decompressobj().decompress(packed, MAX_UNCOMPRESSED_BYTES)
+        return msgspec.json.decode(document, type=kind, dec_hook=decode_reason)
     except zlib.error, msgspec.DecodeError, RecursionError, UnicodeError:
         raise ValueError(ALTERED_DOCUMENT_MESSAGE) from None

@@ -417,7 +417,10 @@ class Plan(Immutable, kw_only=True):
         return self.has_state_of(fresh) and self.hash == replace(fresh, state_fingerprint=self.state_fingerprint).hash
 
     def describe_difference(self, other: Plan) -> str:
-        """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
+        return "; ".join(self.list_differences(other))
+
+    def list_differences(self, other: Plan) -> list[str]:
+        """How the state of `other` differs from that of this plan; if it is the same, how the steps differ."""
         before = dict(self.state_fingerprint)
         after = dict(other.state_fingerprint)
         changes = [
@@ -425,7 +428,7 @@ class Plan(Immutable, kw_only=True):
             for key in sorted(before.keys() | after.keys())
             if before.get(key) != after.get(key)
         ]
-        return "; ".join(changes or _diff_steps(self.steps, other.steps)) or "the parameters of the plan have changed"
+        return changes or list(_diff_steps(self.steps, other.steps)) or ["the parameters of the plan have changed"]
 
 
 def _omit_check_results(state: Mapping[str, str]) -> dict[str, str]:

@@ -37,7 +37,7 @@ async def print_connection_test(path: Path, *, as_json: bool) -> int:
                 continue
             failed += row.status is ConnectionTestStatus.FAILED
             if as_json:
-                echo_json({**msgspec.to_builtins(row), "took_s": round(row.duration_s, 3)})
+                echo_json({**msgspec.to_builtins(row, enc_hook=str.__str__), "took_s": round(row.duration_s, 3)})
             else:
                 _print_result(row, subject_width)
     if not as_json:

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from console.base.values.duration import format_measured_duration
 from console.base.values.freshness import NOT_READ_YET_REASON, is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names, pluralize
 from console.cluster.availability.comparison import has_too_many_failures
 from console.cluster.availability.counters import ZERO_COUNTERS, count_between
@@ -396,7 +396,7 @@ def _judge_probes(snapshot: Snapshot, traffic: Traffic) -> Iterator[Availability
         everywhere = all(probe in failing and probe.result is SuccessState.NO for probe in needed)
         result = SuccessState.NO if everywhere else SuccessState.PARTLY
         answer = _make_answer(result, f"the probe of {failing[0].name} fails: {failing[0].reason}", failing)
-        is_late = all(classify(probe.reason).code is ReasonCode.NO_ANSWER for probe in failing)
+        is_late = all(probe.reason.code is ReasonCode.NO_ANSWER for probe in failing)
         yield replace(
             answer, is_waiting=is_late and (traffic.waiting > 0 or (traffic.response_ms or 0) >= MIN_DELAY_MS)
         )
@@ -531,7 +531,7 @@ def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
     if probe.failure is not ProbeFailure.UNREACHED or probe.result is not SuccessState.NO:
         return False
     # This console has trusted the site before. The counted clients may still have their old connections.
-    if probe.outcomes.succeeded and classify(probe.reason).code is ReasonCode.TLS:
+    if probe.outcomes.succeeded and probe.reason.code is ReasonCode.TLS:
         return False
     # The same request works on a standby, so the fault is not on this machine.
     holders = (b.failover for b in snapshot.balancers if b.failover and b.failover.held_addresses)

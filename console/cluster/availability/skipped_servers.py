@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.routing.serving import group_by_backend
 from console.cluster.snapshot import AppServer, Availability, Health, PoolMember, Snapshot, SuccessState
 
@@ -30,7 +30,7 @@ class _Downtime(NamedTuple):
 
 def is_skipped_while_down(server: AppServer) -> bool:
     """Whether all load balancers notice the present failure of this server by their own connections."""
-    is_unreachable = classify(server.reason).code in CONNECTION_FAILURE_CODES
+    is_unreachable = server.reason.code in CONNECTION_FAILURE_CODES
     return is_unreachable and all(entry.retry_interval_s for entry in server.entries)
 
 

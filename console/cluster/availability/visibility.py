@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from console.base.values.identity_cache import cache_by_identity
-from console.base.values.reason import Reason, ReasonCode, classify
+from console.base.values.reason import Reason, ReasonCode
 from console.cluster.replication.primary import find_login_refusal
 from console.cluster.snapshot import (
     AppServer,
@@ -144,13 +144,13 @@ def list_neglected_nodes(snapshot: Snapshot) -> list[str]:
 def list_outdated_nodes(snapshot: Snapshot) -> list[str]:
     """Return the nodes whose last read is too old, and for which no later one has ended, not even with a timeout."""
     parts = (part for tier in _list_tiers(snapshot) for part in tier if part.health is Health.UNKNOWN)
-    return sorted({part.name for part in parts if classify(part.reason).code is ReasonCode.OUTDATED})
+    return sorted({part.name for part in parts if part.reason.code is ReasonCode.OUTDATED})
 
 
 def has_unread_voter(snapshot: Snapshot) -> bool:
     """Whether votes cannot be counted: this console has no recent read of a voter, and no other member misses it."""
     voters = (m for m in snapshot.replica_set.members if m.voting and m.health is Health.UNKNOWN)
-    unread = (voter for voter in voters if classify(voter.reason).code is ReasonCode.OUTDATED)
+    unread = (voter for voter in voters if voter.reason.code is ReasonCode.OUTDATED)
     return any(all(view.health is not Health.DOWN for _, view in voter.seen_by) for voter in unread)
 
 
@@ -165,7 +165,7 @@ def is_caused_by_console(subject: str, snapshot: Snapshot) -> bool:
 def is_unresponsive(part: AppServer | Balancer | Member) -> bool:
     """Whether a node was asked and its state is unknown, unless the reason is a health check that is set up wrongly."""
     is_unknown = part.health is Health.UNKNOWN and part.age_s is not None
-    return is_unknown and classify(part.reason).code is not ReasonCode.FAULTY_CHECK
+    return is_unknown and part.reason.code is not ReasonCode.FAULTY_CHECK
 
 
 def _list_tiers(snapshot: Snapshot) -> list[tuple[AppServer | Balancer | Member, ...]]:

@@ -18,7 +18,7 @@ until a client asks for a majority itself.
 from msgspec.structs import replace
 
 from console.base.values.duration import format_rounded_duration
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.cluster.availability.visibility import is_console_impaired
 from console.cluster.replication.elections import is_electing, is_switching_primary
@@ -261,7 +261,7 @@ def _find_wait_for_silent_members(snapshot: Snapshot) -> Availability | None:
     """Return "not measured" if writes may wait for a voter that gives no answer: a former Primary, or a secondary."""
     replica_set = snapshot.replica_set
     voters = (member for member in replica_set.members if member.voting)
-    silent = [member.name for member in voters if classify(member.reason).code is ReasonCode.NO_ANSWER]
+    silent = [member.name for member in voters if member.reason.code is ReasonCode.NO_ANSWER]
     if not silent:
         return None
     evidence = f"writes may still wait for {join_names(silent)}"

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from msgspec.structs import replace
 
 from console.base.values.address import ResolvedHosts
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.evidence.clues import ClueKind
 from console.cluster.evidence.facts import find_start_time, has_newer_files, is_earlier_fault, list_changes, list_facts
 from console.cluster.evidence.last_errors import ProcessEnd
@@ -101,7 +101,7 @@ def _can_be_cause(fact: HostFact, snapshot: Snapshot) -> bool:
     parts = (part for name in fact.nodes for part in _list_parts_that_are_down(name, snapshot))
     nodes = filter(None, map(snapshot.find_node, fact.nodes))
     is_stopped = any(node.has_service and node.service_state is not ServiceState.RUNNING for node in nodes)
-    return is_stopped or any(classify(part.reason).code in CLOSED_PORT_CODES for part in parts)
+    return is_stopped or any(part.reason.code in CLOSED_PORT_CODES for part in parts)
 
 
 def note_failures(fault: Fault, snapshot: Snapshot) -> Fault:
@@ -140,7 +140,7 @@ def _list_unreported_ends(fault: Fault, snapshot: Snapshot, reports: Mapping[str
     If nobody saw when one ended, its newest fatal error dates it.
     """
     for node in fault.scope.affected:
-        if any(classify(part.reason).code in CLOSED_PORT_CODES for part in _list_parts_that_are_down(node, snapshot)):
+        if any(part.reason.code in CLOSED_PORT_CODES for part in _list_parts_that_are_down(node, snapshot)):
             entries = () if fault.is_time_known else (tally.newest for tally in reports[node].tallies.values())
             at = max((entry.at for entry in entries if entry.level == "fatal"), default=fault.noticed_at)
             yield ProcessEnd(node=node, at=at if fault.scope.affected == (node,) else fault.noticed_at)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 
 from console.base.values.freshness import get_reason, is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import format_grouped_by_value, inflect, join_names, pluralize
 from console.cluster.availability.visibility import is_unresponsive
 from console.cluster.findings.decisions import find_decided_state
@@ -111,7 +111,7 @@ def detect_faulty_check(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _has_faulty_check(server: AppServer) -> bool:
-    return classify(server.reason).code is ReasonCode.FAULTY_CHECK
+    return server.reason.code is ReasonCode.FAULTY_CHECK
 
 
 @register_diagnosis(

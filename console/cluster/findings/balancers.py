@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from console.base.values.freshness import get_reason, is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.findings.finding import (
     FindingRank,
@@ -68,7 +68,7 @@ def _suggest_correcting_files(finding: Finding, snapshot: Snapshot) -> NextStep 
     While clients fail, an action may still go around the load balancer.
     """
     balancer = snapshot.find_balancer(finding.subject)
-    fix = classify(balancer.reason).fix if balancer else ""
+    fix = balancer.reason.fix if balancer else ""
     is_final = not has_failing_client_probe(finding.subject, snapshot)
     return NextStep(label=f"{fix} on {finding.subject}", is_final=is_final) if fix else None
 
@@ -87,11 +87,11 @@ def detect_unusable_files(snapshot: Snapshot) -> Iterator[Finding]:
     Critical in the same cases as `balancer-unknown`.
     """
     for balancer in filter(_has_unusable_files, snapshot.balancers):
-        yield _report_unread(balancer, snapshot, f"{balancer.name} runs, but {classify(balancer.reason).problem}")
+        yield _report_unread(balancer, snapshot, f"{balancer.name} runs, but {balancer.reason.problem}")
 
 
 def _has_unusable_files(balancer: Balancer) -> bool:
-    return balancer.health is Health.UNKNOWN and classify(balancer.reason).code is ReasonCode.CONFIGURATION
+    return balancer.health is Health.UNKNOWN and balancer.reason.code is ReasonCode.CONFIGURATION
 
 
 def _report_unread(balancer: Balancer, snapshot: Snapshot, title: str) -> Finding:

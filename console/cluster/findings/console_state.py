@@ -5,7 +5,7 @@ from pathlib import Path
 
 from console.base.values.duration import format_rounded_duration
 from console.base.values.freshness import is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import clean, join_names, pluralize
 from console.cluster.availability.visibility import (
     is_console_impaired,
@@ -82,7 +82,7 @@ def detect_lost_tunnel(snapshot: Snapshot) -> Iterator[Finding]:
     tiers = snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members
     reasons = {part.name: part.reason for tier in tiers for part in tier if part.health is Health.UNKNOWN}
     reasons |= {probe.name: probe.reason for probe in snapshot.probes}
-    if names := sorted(name for name, reason in reasons.items() if classify(reason).code is ReasonCode.TUNNEL_LOST):
+    if names := sorted(name for name, reason in reasons.items() if reason.code is ReasonCode.TUNNEL_LOST):
         yield make_warning(snapshot.cluster, f"This console cannot see {_shorten(names)}: {reasons[names[0]]}.")
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.cluster.findings.finding import FindingRank, make_critical, make_warning, register_diagnosis
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Probe, Snapshot
@@ -44,4 +44,4 @@ def is_hidden_by_sshd(subject: str, snapshot: Snapshot) -> bool:
 
 
 def _is_forbidden(part: AppServer | Balancer | Member | Probe) -> bool:
-    return bool(part.reason) and classify(part.reason).code is ReasonCode.FORWARDING_FORBIDDEN
+    return bool(part.reason) and part.reason.code is ReasonCode.FORWARDING_FORBIDDEN

@@ -14,7 +14,7 @@ so pw1 is not silent.
 from collections.abc import Iterator
 
 from console.base.values.freshness import is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.availability.visibility import is_console_impaired, is_console_offline
 from console.cluster.findings.replica_set import find_peers_that_reach_member
 from console.cluster.findings.sight import ClusterComponent
@@ -33,6 +33,7 @@ from console.cluster.snapshot.machines import MachineNodes, find_machine
 UNANSWERED_CODES = (
     ReasonCode.NO_ANSWER,
     ReasonCode.OTHER,
+    ReasonCode.UNLISTED,
     ReasonCode.OUTDATED,
     ReasonCode.NOT_READ,
     ReasonCode.UNRESOLVED_NAME,
@@ -82,7 +83,7 @@ def _list_read_parts(machine: MachineNodes, snapshot: Snapshot) -> Iterator[Clus
 
 
 def _has_answered(part: ClusterComponent) -> bool:
-    if part.health is Health.UP or classify(part.reason).code not in UNANSWERED_CODES:
+    if part.health is Health.UP or part.reason.code not in UNANSWERED_CODES:
         return True
     # A member is also down if the others miss it, and a host if its hypervisor reports that.
     return isinstance(part, AppServer | Balancer) and part.health is Health.DOWN and not is_timing_out(part)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.cluster.availability.visibility import is_unresponsive
 from console.cluster.findings.finding import READ_ERRORS_STEP, NextStep
@@ -41,7 +41,7 @@ def suggest_login_fix(_: Finding, snapshot: Snapshot) -> NextStep | None:
 
 def suggest_health_path_fix(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Correct the cluster file, if no server has the path of the health check."""
-    missing = all(classify(server.reason).code is ReasonCode.HTTP_NOT_FOUND for server in snapshot.app_servers)
+    missing = all(server.reason.code is ReasonCode.HTTP_NOT_FOUND for server in snapshot.app_servers)
     return NextStep(label="correct `path` in [health]", is_final=True) if missing else None
 
 
@@ -61,9 +61,9 @@ def suggest_checking_member(finding: Finding, snapshot: Snapshot) -> NextStep | 
     """
     member = snapshot.find_member(finding.subject)
     node = snapshot.find_node(finding.subject)
-    code = classify(member.reason).code if member and member.reason else None
+    code = member.reason.code if member and member.reason else None
     does_hang = code is ReasonCode.NO_ANSWER and node and node.service_state is ServiceState.RUNNING
-    return READ_ERRORS_STEP if does_hang or code is ReasonCode.OTHER else None
+    return READ_ERRORS_STEP if does_hang or code in (ReasonCode.OTHER, ReasonCode.UNLISTED) else None
 
 
 def suggest_ending_freezes(_: Finding, snapshot: Snapshot) -> NextStep | None:

@@ -5,7 +5,7 @@ from datetime import datetime
 
 from msgspec.structs import replace
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.findings.finding import FINDING_TYPES, Layer, Precision
 from console.cluster.findings.machines import SILENT_MACHINE_CODE
@@ -129,7 +129,7 @@ def _convert_finding(finding: Finding, snapshot: Snapshot) -> Iterator[Problem]:
     part = index_components(snapshot).get((problem.tier, finding.subject))
     if code in UNCERTAIN_PROBLEM_CODES and part and part.age_s is None:
         return  # it is never read
-    reason = classify(part.reason).code if part else None
+    reason = part.reason.code if part else None
     if code in ("member-down", "server-down") and reason is ReasonCode.NO_ANSWER:
         problem = replace(problem, message_template="{} stopped answering")
     if code in WAITING_WORDINGS and snapshot.availability.requests.is_waiting:

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.base.values.freshness import NOT_READ_YET_REASON
+from console.base.values.reason import Reason
 from console.cluster.availability.requests import MIN_CLIENT_REQUESTS_PER_S
 from console.cluster.layout import Layout
 from console.cluster.observed import Observation
@@ -48,7 +49,7 @@ def add_failover_state(
         view = seen.view
         age_s = seen.get_age_s(now_s)
         if seen.is_stale(now_s, layout.stale_after_s):
-            view = FailoverStatus(node=name, addresses=view.addresses, reason="its last result is too old")
+            view = FailoverStatus(node=name, addresses=view.addresses, reason=Reason("its last result is too old"))
         return replace(
             view,
             program=programs[name],
@@ -74,7 +75,7 @@ def add_standby_results(
     def add_result(balancer: Balancer, host: FailoverStatus) -> Balancer:
         result = results.get(host.node, StandbyResult(node=host.node, reason=seen.view.reason or NOT_READ_YET_REASON))
         if balancer.health is not Health.UP:
-            result = StandbyResult(node=host.node, reason=f"it is {balancer.health}")
+            result = StandbyResult(node=host.node, reason=Reason(f"it is {balancer.health}"))
         return replace(balancer, failover=replace(host, standby_result=replace(result, age_s=seen.get_age_s(now_s))))
 
     return tuple(add_result(b, b.failover) if b.failover else b for b in balancers)

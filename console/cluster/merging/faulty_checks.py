@@ -17,7 +17,7 @@ from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
 
-from console.base.values.reason import Reason, ReasonCode, classify
+from console.base.values.reason import Reason, ReasonCode
 from console.cluster.observed import Observation
 from console.cluster.snapshot import AppServer, Balancer, Health, Probe, SuccessState
 from console.cluster.views import HealthView
@@ -63,7 +63,7 @@ def _has_doubtful_failure(server: AppServer, seen: Observation[HealthView] | Non
 
     It has not reported a fault itself, and not all load balancers see it fail.
     """
-    has_failed = server.health is Health.DOWN or classify(server.reason).code in REJECTION_CODES
+    has_failed = server.health is Health.DOWN or server.reason.code in REJECTION_CODES
     if not has_failed or seen is None or not seen.view.may_be_fault_of_check:
         return False
     entries = server.known_pool_entries
@@ -76,7 +76,7 @@ def _are_probes_only_evidence(balancers: Sequence[Balancer], probes: Sequence[Pr
     return bool(probes) and not is_counted and all(probe.result is SuccessState.YES for probe in probes)
 
 
-def _list_common_reason(doubtful: Sequence[AppServer], servers: Sequence[AppServer]) -> set[str]:
+def _list_common_reason(doubtful: Sequence[AppServer], servers: Sequence[AppServer]) -> set[Reason]:
     """The reason for which all servers in service fail; empty if they differ, or if a backup may have answered."""
     in_service = [server for server in servers if any(entry.serving for entry in server.entries)]
     has_backup = any(entry.backup for server in in_service for entry in server.entries)

@@ -8,6 +8,7 @@ from msgspec.structs import asdict, replace
 from console.base.values.address import join_address
 from console.base.values.freshness import NOT_READ_YET_REASON, UNLISTED_REASON
 from console.base.values.immutable import Immutable
+from console.base.values.reason import NO_REASON, Reason, ReasonCode
 from console.cluster.identity.members import MemberDirectory, make_member_directory
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.layout import Layout, NodeLine
@@ -168,7 +169,7 @@ def _judge_member_health(observation: Observation[MemberView], now_s: float, sta
     view = observation.view
     aged = assess_health(observation, view.itself.health, view.itself.reason, now_s, stale_after_s)
     is_first_read = not view.asked and aged.health is not Health.UP and observation.get_age_s(now_s) <= stale_after_s
-    return assess_health(None, Health.UNKNOWN, "", now_s, stale_after_s) if is_first_read else aged
+    return assess_health(None, Health.UNKNOWN, NO_REASON, now_s, stale_after_s) if is_first_read else aged
 
 
 def _is_set_known(config: Sequence[MemberConfig], roster: MemberDirectory, witnesses: Sequence[_Witness]) -> bool:
@@ -206,7 +207,8 @@ def _list_other_members(
     for node in nodes:
         if node.name not in shown:
             address = join_address(node.address, node.port)
-            reason = roster.identity_problems.get(node.name, NOT_READ_YET_REASON)
+            problem = roster.identity_problems.get(node.name)
+            reason = Reason(problem) if problem else NOT_READ_YET_REASON
             members.append(
                 Member(
                     name=node.name,
@@ -271,7 +273,7 @@ def add_stopped_service_reasons(members: Sequence[Member], nodes: Sequence[Node]
     """
     stopped = {node.name for node in nodes if node.service_state is ServiceState.STOPPED}
     return tuple(
-        replace(member, reason="it does not answer, and its service is stopped")
+        replace(member, reason=Reason("it does not answer, and its service is stopped", ReasonCode.NO_ANSWER))
         if member.health is Health.UNKNOWN and member.name in stopped
         else member
         for member in members

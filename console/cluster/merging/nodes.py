@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from console.base.values.address import split
 from console.base.values.identity_cache import cache_by_identity
+from console.base.values.reason import Reason
 from console.base.values.text import join_names
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Observation, assess_health
@@ -123,7 +124,7 @@ def _merge_host(config: NodeLine, seen: Observation[HostView] | None, now_s: flo
     view = seen.view if seen else HostView(node=config.name, health=Health.UNKNOWN)
     aged = assess_health(seen, view.health, view.reason, now_s, limit_s)
     up = aged.health is Health.UP
-    reason = aged.reason if config.shell else "no shell is configured for it"
+    reason = aged.reason if config.shell else Reason("no shell is configured for it")
     unmeasured = "" if view.cpus_used is not None else "the host was measured less than twice, or also runs other nodes"
     return Node(
         name=config.name,

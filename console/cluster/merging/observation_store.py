@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from console.base.values.address import ResolvedHosts
 from console.base.values.freshness import NOT_READ_YET_REASON, get_reason, is_not_read_yet
 from console.base.values.identity_cache import cache_by_identity
+from console.base.values.reason import NO_REASON, Reason
 from console.base.values.text import sanitize
 from console.cluster.availability.failure_periods import FailurePeriodTracker
 from console.cluster.availability.meter import MAX_WINDOW_S
@@ -434,7 +435,7 @@ def _with_shared_state(
     return replace(
         snapshot,
         lease=lease if lease and lease.left_s > 0 and (aged.health is Health.UP or view.is_read_only) else None,
-        lease_error="" if aged.health is Health.UP else aged.reason,
+        lease_error=NO_REASON if aged.health is Health.UP else aged.reason,
         expired_lease=view.expired,
         holds_problem="" if is_known else get_reason(aged),
         # No action could end the stop of a node that has left the cluster.
@@ -476,7 +477,10 @@ def _merge_probe(observed: Observation[Probe], now_s: float, stale_after_s: floa
     # A busy console may be late with the next round.
     if observed.is_stale(now_s, max(MAX_WINDOW_S, stale_after_s) if probe.has_definite_failure else stale_after_s):
         probe = Probe(
-            name=probe.name, balancer=probe.balancer, outcomes=probe.outcomes, reason="its last result is too old"
+            name=probe.name,
+            balancer=probe.balancer,
+            outcomes=probe.outcomes,
+            reason=Reason("its last result is too old"),
         )
     return replace(probe, age_s=observed.get_age_s(now_s))
 

@@ -11,12 +11,13 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from console.base.values.reason import Reason
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Admin, AppServer, Backend, Balancer, Health, PoolMember
 
 IMPLICIT_BALANCER_NAME = "external"
 IMPLICIT_BACKEND_NAME = "app"
-NOT_MANAGED_REASON = "the load balancer is not managed"
+NOT_MANAGED_REASON = Reason("the load balancer is not managed")
 
 
 def make_assumed_entry(balancer: str, server: str, address: str) -> PoolMember:

@@ -1,6 +1,6 @@
 """What a person must do on a host: what was measured comes first, then the error of the program, then where to look."""
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import abbreviate_names, inflect, join_names
 from console.cluster.repair.measured_causes import (
     Correction,
@@ -77,4 +77,4 @@ def _fails_tls(name: str, snapshot: Snapshot) -> bool:
     reasons = [probe.reason for probe in snapshot.probes if probe.failure and probe.balancer in ("", name)]
     if balancer.failover and (fault := find_client_fault(snapshot, balancer.failover)):
         reasons.append(fault)
-    return any(classify(reason).code is ReasonCode.TLS for reason in reasons)
+    return any(reason.code is ReasonCode.TLS for reason in reasons)

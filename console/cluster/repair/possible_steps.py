@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import abbreviate_names, inflect, join_names
 from console.cluster.availability.visibility import is_console_impaired
 from console.cluster.findings.finding import FINDING_TYPES, REQUEST_LAYERS, NextStep, get_layer
@@ -106,7 +106,7 @@ def _has_fault_followed_address(
 ) -> bool:
     """Whether an address still takes no connections after its move, although its new holder answers at its own."""
     reasons = (probe.reason for probe in snapshot.probes if probe.name == finding.subject)
-    is_closed = any(classify(reason).code is ReasonCode.CONNECTION_REFUSED for reason in reasons)
+    is_closed = any(reason.code is ReasonCode.CONNECTION_REFUSED for reason in reasons)
     host = find_failover_status(snapshot, suspects[0])
     has_passed = host and host.held_addresses and host.standby_result and host.standby_result.has_passed
     return bool(is_closed and has_passed and set(attempts.list_targets("move-address")) - set(suspects))

@@ -1,6 +1,6 @@
 """Why the Primary of the replica set is unknown."""
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import inflect, join_names
 from console.cluster.snapshot import Health, ReplicaSet
 
@@ -14,7 +14,7 @@ def describe_available_votes(replica_set: ReplicaSet) -> str:
 def find_login_refusal(replica_set: ReplicaSet) -> str | None:
     """Why no lost member can be read, if each refuses the login in the cluster file; otherwise None."""
     reasons = [member.reason for member in replica_set.members if member.health is not Health.UP]
-    codes = {classify(reason).code for reason in reasons}
+    codes = {reason.code for reason in reasons}
     return reasons[0] if codes and codes <= {ReasonCode.LOGIN_REQUIRED, ReasonCode.LOGIN_REFUSED} else None
 
 

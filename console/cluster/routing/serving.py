@@ -6,8 +6,9 @@ Only regular servers count: a backup gets clients only when no regular server is
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.base.values.freshness import UNLISTED_REASON, is_not_read_yet
+from console.base.values.freshness import is_not_read_yet
 from console.base.values.identity_cache import cache_by_identity
+from console.base.values.reason import ReasonCode
 from console.cluster.snapshot import AppServer, Fault, Health, PoolMember, Snapshot, get_pool_state_key
 
 ServerEntry = tuple[AppServer, PoolMember]
@@ -115,7 +116,7 @@ def _group_by_backend(servers: tuple[AppServer, ...]) -> dict[BackendKey, list[S
         for entry in server.entries:
             if entry.known:
                 pools.setdefault((entry.balancer, entry.backend), []).append((server, entry))
-    if all(server.reason == UNLISTED_REASON for server in servers):
+    if all(server.reason.code is ReasonCode.UNLISTED for server in servers):
         return pools
     return {key: entries for key, entries in pools.items() if not _is_dormant(entries)}
 
@@ -125,7 +126,7 @@ def _is_dormant(entries: Iterable[ServerEntry]) -> bool:
 
     If clients do use it, its counters show errors.
     """
-    return all(server.reason == UNLISTED_REASON and entry.check is Health.DOWN for server, entry in entries)
+    return all(server.reason.code is ReasonCode.UNLISTED and entry.check is Health.DOWN for server, entry in entries)
 
 
 @cache_by_identity

@@ -3,6 +3,7 @@
 from math import inf
 
 from console.base.values.immutable import Immutable
+from console.base.values.reason import Reason
 from console.cluster.routing.serving import count_serving_by_backend, group_by_backend, is_reached_by_peer
 from console.cluster.snapshot import Admin, Health, ProbeFailure, Snapshot
 from console.cluster.snapshot.failover import FailoverStatus
@@ -108,11 +109,11 @@ def is_balancer_out_of_vip_rotation(snapshot: Snapshot, name: str) -> bool:
     return failover is not None and failover.is_stopped_and_disabled
 
 
-def find_client_fault(snapshot: Snapshot, host: FailoverStatus) -> str | None:
+def find_client_fault(snapshot: Snapshot, host: FailoverStatus) -> Reason | None:
     """How clients fail or would fail on this host, but not on its peers. For a holder, the site's probe must agree."""
     is_site_failing = any(probe.failure and probe.balancer in ("", host.node) for probe in snapshot.probes)
     if is_site_failing and _drops_packets_unlike_peers(snapshot, host):
-        return f"{host.program} drops their packets"
+        return Reason(f"{host.program} drops their packets")
     if host.standby_result and is_site_failing and not do_servers_fail_partly(snapshot, host.node):
         return host.standby_result.fault or None
     return host.standby_fault

@@ -8,7 +8,7 @@ nothing from clients, whereas that of app2 does.
 """
 
 from console.base.values.freshness import is_fresh
-from console.base.values.reason import CONNECTION_FAILURES, ReasonCode, classify
+from console.base.values.reason import CONNECTION_FAILURES, ReasonCode
 from console.cluster.replication.reachability import is_seen_up, is_unreachable_by_all
 from console.cluster.routing.serving import list_faulty_entries
 from console.cluster.routing.virtual_addresses import find_client_fault
@@ -64,7 +64,7 @@ def fails_every_request(snapshot: Snapshot, server: AppServer, entry: PoolMember
     if not faults or not (entry.fault or entry.traffic):  # without counters, its successes would not be seen
         return False
     if _fails_health_check(server, total):
-        is_gone = classify(server.reason).code in (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED)
+        is_gone = server.reason.code in (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED)
         return not total.succeeded_per_s and (is_gone or not total.served)
     if entry.fault is Fault.ERRORS:
         return _has_only_failures(snapshot, total, total.failed + total.retried)
@@ -105,7 +105,7 @@ def _fails_health_check(server: AppServer, traffic: Traffic) -> bool:
 
 
 def is_health_check_unanswered(server: AppServer) -> bool:
-    return server.health is not Health.UP and classify(server.reason).code in CONNECTION_FAILURES
+    return server.health is not Health.UP and server.reason.code in CONNECTION_FAILURES
 
 
 def is_member_lost(snapshot: Snapshot, member: Member) -> bool:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from console.base.values.freshness import is_not_read_yet
 from console.base.values.identity_cache import cache_by_identity
 from console.base.values.immutable import Immutable
-from console.base.values.reason import CONNECTION_FAILURES, ReasonCode, classify
+from console.base.values.reason import CONNECTION_FAILURES, ReasonCode
 from console.cluster.availability.requests import has_failing_client_probe
 from console.cluster.routing.balancer_clients import has_clients
 from console.cluster.routing.serving import ServerEntry, count_serving_by_backend, find_fault, group_by_backend
@@ -270,7 +270,7 @@ def _has_own_client_fault(snapshot: Snapshot, host: FailoverStatus) -> bool:
         return True
     if not (fault := find_client_fault(snapshot, host)):
         return False
-    is_unanswered = host.drops_packets or classify(fault).code in (ReasonCode.TLS, *CONNECTION_FAILURES)
+    is_unanswered = host.drops_packets or fault.code in (ReasonCode.TLS, *CONNECTION_FAILURES)
     has_servers = all(count for (name, _), count in count_serving_by_backend(snapshot).items() if name == host.node)
     return has_servers or is_unanswered or is_silent_unlike_peers(snapshot, host.node)
 
@@ -303,4 +303,4 @@ def _may_have_answered(snapshot: Snapshot, balancer: Balancer) -> bool:
 
 
 def _gives_no_answer(node: Balancer | Member) -> bool:
-    return classify(node.reason).code in (ReasonCode.NO_ANSWER, ReasonCode.OTHER, ReasonCode.TUNNEL_LOST)
+    return node.reason.code in (ReasonCode.NO_ANSWER, ReasonCode.OTHER, ReasonCode.TUNNEL_LOST)

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from console.base.values.freshness import UNLISTED_REASON
 from console.base.values.immutable import Immutable
+from console.base.values.reason import ReasonCode
 from console.cluster.routing.serving import BackendKey, group_by_backend, group_by_state
 from console.cluster.site_model.failed_nodes import may_answer_clients
 from console.cluster.site_model.readings import Reading, State, list_failing_backends, read_node
@@ -60,7 +60,7 @@ def _list_equal_servers(snapshot: Snapshot) -> Iterator[Sequence[AppServer]]:
 
 def _is_only_in_pools(snapshot: Snapshot, server: AppServer) -> bool:
     """Whether it has neither a health check nor a service of its own."""
-    return server.reason == UNLISTED_REASON and snapshot.find_node(server.name) is None
+    return server.reason.code is ReasonCode.UNLISTED and snapshot.find_node(server.name) is None
 
 
 def _list_routes(snapshot: Snapshot, server: AppServer, reading: Reading) -> Iterator[Route]:

@@ -8,6 +8,7 @@ from msgspec import field
 from console.base.values.freshness import NOT_READ_YET_REASON
 from console.base.values.identity_cache import cache_by_identity
 from console.base.values.immutable import Immutable, Uncompared
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 from console.base.values.text import pluralize
 from console.base.values.times import format_time, format_time_of_day
 from console.cluster.snapshot.activity import Activity, Effect
@@ -250,7 +251,7 @@ class Approval(Immutable, kw_only=True):
         return self.id.partition("/")[0]
 
 
-class Snapshot(Immutable, kw_only=True):
+class Snapshot(WithReasons, kw_only=True):
     """The state of the whole cluster at one time."""
 
     cluster: str
@@ -272,7 +273,7 @@ class Snapshot(Immutable, kw_only=True):
     """The lease that a run holds now; None if it is free, or unknown (see `lease_error`)."""
     expired_lease: Lease | None = None
     """A lease that has expired without a release, so the change of its holder may be unfinished."""
-    lease_error: str = ""
+    lease_error: Reason = NO_REASON
     """Why the lease cannot be read; empty if it can."""
     installations: tuple[Installation, ...] = ()
     holds: tuple[Hold, ...] = ()

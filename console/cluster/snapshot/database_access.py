@@ -1,15 +1,16 @@
 """The replica set as an application server sees it."""
 
 from console.base.values.immutable import Immutable
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 
 
-class DatabasePath(Immutable, kw_only=True):
+class DatabasePath(WithReasons, kw_only=True):
     """The result of a test of the connection from an application server to one address."""
 
     address: str
     ips: tuple[str, ...] = ()
     """The IP addresses to which the name resolves on that server; empty if it does not resolve."""
-    port_problem: str = ""
+    port_problem: Reason = NO_REASON
     """Why no connection was made; empty if one was, or if none was tried. Without `ips`: the lookup timed out."""
 
     @property

@@ -3,6 +3,7 @@
 from msgspec import field
 
 from console.base.values.immutable import Immutable, Uncompared
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 from console.cluster.snapshot.states import ServiceState
 
 MAX_ADJUSTED_PRIORITY = 254
@@ -67,13 +68,13 @@ class VirtualRouter(Immutable, kw_only=True):
         return max(1, min(self.priority + self.other_weight + weight, MAX_ADJUSTED_PRIORITY))
 
 
-class StandbyResult(Immutable, kw_only=True):
+class StandbyResult(WithReasons, kw_only=True):
     """Whether a load balancer would serve the clients of its virtual addresses, as far as probes can show."""
 
     node: str
-    fault: str = ""
+    fault: Reason = NO_REASON
     """What clients would get here, while another load balancer does better."""
-    reason: str = ""
+    reason: Reason = NO_REASON
     """Why its certificate and its answer were not checked."""
     age_s: Uncompared[float | None] = None
     is_silent: bool = False
@@ -87,12 +88,12 @@ class StandbyResult(Immutable, kw_only=True):
         return f"not checked: {self.reason}" if self.reason else self.fault or "answered"
 
 
-class FailoverStatus(Immutable, kw_only=True):
+class FailoverStatus(WithReasons, kw_only=True):
     """The result of one read of one host's virtual addresses."""
 
     node: str
     state: ServiceState = ServiceState.UNKNOWN
-    reason: str = ""
+    reason: Reason = NO_REASON
     """Why the state is unknown, or why a running program has no `routers`."""
     starts_at_boot: bool = False
     boot_fix: str = ""
@@ -125,7 +126,7 @@ class FailoverStatus(Immutable, kw_only=True):
         return {name for router in self._list_used_routers() for name in router.failing_checks}
 
     @property
-    def standby_fault(self) -> str | None:
+    def standby_fault(self) -> Reason | None:
         """Why clients would fail if it took an address. A holder is judged by what its clients get instead."""
         return (
             self.standby_result.fault or None

@@ -4,7 +4,7 @@ from enum import StrEnum
 
 from msgspec import field
 
-from console.base.values.immutable import Immutable
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 
 
 class ComparedItemKind(StrEnum):
@@ -15,14 +15,14 @@ class ComparedItemKind(StrEnum):
     VERSION = "version in"
 
 
-class ComparedItem(Immutable, kw_only=True):
+class ComparedItem(WithReasons, kw_only=True):
     """One thing that must be equal on all application servers."""
 
     kind: ComparedItemKind
     path: str
     value: str = ""
     """The version, or a label that is equal for equal files within one console; empty if it was not read."""
-    read_error: str = field(default="", name="problem")
+    read_error: Reason = field(default=NO_REASON, name="problem")
     """Why it was not read."""
     is_default_path_missing: bool = field(default=False, name="is_optional")
     """Whether the file does not exist, and its path is only a default."""
@@ -34,14 +34,14 @@ class ComparedItem(Immutable, kw_only=True):
         return f"{self.kind} {self.path}"
 
 
-class Installation(Immutable, kw_only=True):
+class Installation(WithReasons, kw_only=True):
     """The result of one read of one application server's files."""
 
     node: str
     items: tuple[ComparedItem, ...] = ()
     runs_background_tasks: bool | None = field(name="runs_tasks", default=None)
     """Whether it runs the background tasks; None if unknown."""
-    reason: str = ""
+    reason: Reason = NO_REASON
     """Why nothing was read."""
 
     @property

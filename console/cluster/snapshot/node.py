@@ -7,7 +7,7 @@ from msgspec import field
 
 from console.base.values.bytesize import format_bytes, format_exact_bytes
 from console.base.values.immutable import Immutable, Uncompared
-from console.base.values.reason import CONNECTION_FAILURES, classify
+from console.base.values.reason import CONNECTION_FAILURES, NO_REASON, Reason, WithReasons
 from console.base.values.text import join_names, pluralize
 from console.cluster.layout import ServiceIdentity
 from console.cluster.snapshot.disk import DataDiskUsage
@@ -82,7 +82,7 @@ class ServicePart(Immutable, kw_only=True):
     """The processes that still run although it is stopped."""
 
 
-class Node(Immutable, kw_only=True):
+class Node(WithReasons, kw_only=True):
     """One node of the cluster file, and its host."""
 
     name: str
@@ -107,7 +107,7 @@ class Node(Immutable, kw_only=True):
     boot_id: str = ""
     """An ID that changes when the host is rebooted; empty while unknown."""
     health: Health = Health.UNKNOWN
-    reason: str = ""
+    reason: Reason = NO_REASON
     has_shell: bool = True
     """Whether the cluster file configures a shell for it; without one the host itself is not read."""
     is_spare: bool = field(default=False, name="spare")
@@ -165,7 +165,7 @@ class Node(Immutable, kw_only=True):
     @property
     def has_never_answered(self) -> bool:
         """Whether its host cannot be reached and has never answered, so that its machine is not identified."""
-        return not self.system_id and classify(self.reason).code in CONNECTION_FAILURES
+        return not self.system_id and self.reason.code in CONNECTION_FAILURES
 
     @property
     def machine_name(self) -> str:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from console.base.values.identity_cache import index_by_name
 from console.base.values.immutable import Immutable, Uncompared, list_compared_fields
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 from console.base.values.text import sanitize
 from console.cluster.snapshot.bypass import Bypass
 from console.cluster.snapshot.failover import FailoverStatus
@@ -300,11 +301,11 @@ class WrittenLine(Immutable, kw_only=True):
         return sanitize(self) == self
 
 
-class UneditableLine(Immutable, kw_only=True):
+class UneditableLine(WithReasons, kw_only=True):
     """A server whose line in the load balancer's configuration is unread, not understood, or shared with others."""
 
     server: str
-    reason: str
+    reason: Reason
     is_disabled: bool | None = None
     """Whether the next start disables it; None: unknown."""
 
@@ -334,7 +335,7 @@ class ServerModel(Immutable, kw_only=True):
     closed_line: str
 
 
-class Backend(Immutable, kw_only=True):
+class Backend(WithReasons, kw_only=True):
     """One backend of one load balancer, and how servers are added to it at run time."""
 
     max_text_length: ClassVar[int] = WrittenLine.max_text_length
@@ -381,7 +382,7 @@ class Backend(Immutable, kw_only=True):
     """Whether a server that is added at run time needs an IP address, because its name is not resolved."""
     notes: tuple[str, ...] = ()
     """Notes for the operator on servers that are added."""
-    refuses_lines: str = "its configuration cannot be read"
+    refuses_lines: Reason = Reason("its configuration cannot be read")
     """Why no line of its configuration can be written; empty: it can."""
     written: tuple[WrittenLine, ...] = ()
     """Every server's line in the configuration, where it can be written."""
@@ -449,14 +450,14 @@ def compute_response_ms(entries: Iterable[PoolMember]) -> float | None:
     return sum(part.total_response_ms for part in timed) / sum(part.timed for part in timed) if timed else None
 
 
-class AppServer(Immutable, kw_only=True):
+class AppServer(WithReasons, kw_only=True):
     """One application server: its own health check, and its entry on every load balancer."""
 
     name: str
     address: str
     domain: str = ""
     health: Health = Health.UNKNOWN
-    reason: str = ""
+    reason: Reason = NO_REASON
     latency_ms: Uncompared[float | None] = None
     age_s: Uncompared[float | None] = None
     """Seconds since its own health check was last read; None if never."""
@@ -534,7 +535,7 @@ class AppServer(Immutable, kw_only=True):
         return frozenset(entry.admin for entry in self.entries)
 
 
-class Balancer(Immutable, kw_only=True):
+class Balancer(WithReasons, kw_only=True):
     """One load balancer process."""
 
     name: str
@@ -544,7 +545,7 @@ class Balancer(Immutable, kw_only=True):
     address: str = ""
     domain: str = ""
     health: Health = Health.UNKNOWN
-    reason: str = ""
+    reason: Reason = NO_REASON
     version: str = ""
     uptime_s: Uncompared[int | None] = None
     process_id: int | None = None

@@ -13,7 +13,7 @@ from typing import Any, ClassVar
 from msgspec.structs import force_setattr, replace
 
 from console.base.values.immutable import Immutable, Uncompared
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import NO_REASON, Reason, ReasonCode, WithReasons
 from console.cluster.snapshot.commands import CommandHost, CommandState
 from console.cluster.snapshot.database_access import AccessQuery, DatabaseAccess
 from console.cluster.snapshot.disk import DiskFacts
@@ -152,19 +152,19 @@ class InspectionRequest(Immutable):
         return f"{self.topic} of {self.member or 'the cluster'}"
 
 
-class Inspection[AnswerT = Any](Immutable, kw_only=True):
+class Inspection[AnswerT = Any](WithReasons, kw_only=True):
     """The answer to a question, or the problem that prevents its action."""
 
     request: InspectionRequest
     answer: AnswerT | None = None
     """None if it is unknown. Beside a problem, it has only the mismatches that an earlier read has proved."""
-    problem: str = ""
+    problem: Reason = NO_REASON
     age_s: Uncompared[float | None] = None
 
     @property
     def is_pending(self) -> bool:
         """Whether its first read has not ended yet."""
-        return classify(self.problem).code is ReasonCode.NOT_READ
+        return self.problem.code is ReasonCode.NOT_READ
 
     @property
     def has_failed(self) -> bool:

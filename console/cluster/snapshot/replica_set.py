@@ -6,6 +6,7 @@ from enum import StrEnum
 from msgspec import field
 
 from console.base.values.immutable import Immutable, Uncompared
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 from console.cluster.snapshot.outcomes import Traffic
 from console.cluster.snapshot.past import ReplicaSetHistory
 from console.cluster.snapshot.service import CONNECTION_WARNING_RATIO
@@ -148,7 +149,7 @@ _VOTING_STATES = (
 """The states in which a member can vote, from "Replica Set Member States" in MongoDB's manual."""
 
 
-class Member(Immutable, kw_only=True):
+class Member(WithReasons, kw_only=True):
     """One member of the replica set, as it reports itself, else as its peers report it."""
 
     name: str
@@ -157,7 +158,7 @@ class Member(Immutable, kw_only=True):
     state: MemberState = MemberState.UNKNOWN
     health: Health = Health.UNKNOWN
     """The health of this console's connection to it; for its peers' view see `seen_by`."""
-    reason: str = ""
+    reason: Reason = NO_REASON
     votes: int = 0
     priority: float = 0.0
     hidden: bool = False
@@ -280,14 +281,14 @@ class Member(Immutable, kw_only=True):
         return self.acknowledges and self.priority > 0 and not self.hidden
 
 
-class SpareMember(Immutable, kw_only=True):
+class SpareMember(WithReasons, kw_only=True):
     """A prepared mongod that is in no replica set yet."""
 
     name: str
     address: str
     domain: str = ""
     health: Health = Health.UNKNOWN
-    reason: str = ""
+    reason: Reason = NO_REASON
     set_name: str = ""
     """The replica set that it belongs to already; empty if none."""
     awaits_config: bool | None = None

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import asdict, force_setattr, replace
 
 from console.base.values.immutable import Immutable
+from console.base.values.reason import NO_REASON, Reason, decode_reason
 from console.cluster.snapshot import Snapshot, questions
 from console.cluster.snapshot.commands import CommandHost, CommandState
 from console.cluster.snapshot.database_access import DatabaseAccess
@@ -36,7 +37,7 @@ class StoredInspection(Immutable, kw_only=True):
     request: InspectionRequest
     answer: Any = msgspec.UNSET
     """Unset if it was stored by a version up to 0.8.0, which has the fields below `age_s` instead."""
-    problem: str = ""
+    problem: Reason = NO_REASON
     age_s: float | None = None
 
     data: DataDirectoryInfo | None = None
@@ -67,7 +68,9 @@ class StoredInspection(Immutable, kw_only=True):
         """Give the answer the type of its question, so that a wrong one makes the document invalid."""
         if self.answer is not msgspec.UNSET and self.answer is not None:
             answer_type = collect_answer_types().get(self.request.topic)
-            force_setattr(self, "answer", msgspec.convert(self.answer, answer_type, strict=False))
+            force_setattr(
+                self, "answer", msgspec.convert(self.answer, answer_type, strict=False, dec_hook=decode_reason)
+            )
 
 
 class StoredSnapshot(Snapshot, kw_only=True):

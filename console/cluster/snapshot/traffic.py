@@ -7,7 +7,7 @@ from msgspec import field
 
 from console.base.values.identity_cache import index_by_name
 from console.base.values.immutable import Immutable, Uncompared
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import NO_REASON, Reason, ReasonCode, WithReasons
 from console.cluster.snapshot.outcomes import AnswerCounters, Fault, Traffic
 from console.cluster.snapshot.service import SuccessState
 
@@ -135,7 +135,7 @@ class ErrorPage(Immutable, kw_only=True):
         return ", ".join((f"HTTP {self.status}", *filter(None, details)))
 
 
-class Probe(Immutable, kw_only=True):
+class Probe(WithReasons, kw_only=True):
     """What this console gets at an address that clients use."""
 
     name: str
@@ -143,7 +143,7 @@ class Probe(Immutable, kw_only=True):
     """The load balancer whose own address it is; empty for an address of the whole site."""
     result: SuccessState = SuccessState.NOT_MEASURED
     failure: ProbeFailure | None = None
-    reason: Uncompared[str] = ""
+    reason: Uncompared[Reason] = NO_REASON
     certificate_expires_at: datetime | None = None
     latency_ms: Uncompared[float | None] = None
     traffic: Uncompared[Traffic] = Traffic()
@@ -166,7 +166,7 @@ class Probe(Immutable, kw_only=True):
     def has_wrong_answer(self) -> bool:
         """Whether a running program has taken the connection, and failed its TLS or its request."""
         if self.failure is ProbeFailure.UNREACHED:
-            return classify(self.reason).code is ReasonCode.TLS
+            return self.reason.code is ReasonCode.TLS
         return self.failure is not None
 
     @property
@@ -175,7 +175,7 @@ class Probe(Immutable, kw_only=True):
 
         A busy console can cause a timeout, but not this.
         """
-        is_refused = classify(self.reason).code is ReasonCode.CONNECTION_REFUSED
+        is_refused = self.reason.code is ReasonCode.CONNECTION_REFUSED
         return self.has_wrong_answer or (self.failure is ProbeFailure.UNREACHED and is_refused)
 
     @property

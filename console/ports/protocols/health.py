@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Protocol, runtime_checkable
 
-from console.base.values.immutable import Immutable
+from console.base.values.reason import NO_REASON, Reason, WithReasons
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import ProbeFailure
 from console.cluster.snapshot.installation import Installation
@@ -35,11 +35,11 @@ class TellsSizing(Protocol):
         """Return the vendor's requirements by number of users."""
 
 
-class ProbeReply(Immutable, kw_only=True):
+class ProbeReply(WithReasons, kw_only=True):
     """The result of one request."""
 
     failure: ProbeFailure | None = None
-    reason: str = ""
+    reason: Reason = NO_REASON
     """Why it failed."""
     latency_ms: float | None = None
     certificate_expires_at: datetime | None = None

@@ -7,7 +7,7 @@ from inspect import signature
 
 from console.base.system.tasks import run_together
 from console.base.values.address import split
-from console.base.values.reason import TUNNEL_FAILURES, ReasonCode, classify
+from console.base.values.reason import TUNNEL_FAILURES, Reason, ReasonCode, classify
 from console.base.values.times import format_date
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.identity.servers import match_pool_members
@@ -112,7 +112,7 @@ async def _check_health(plugins: PluginInstances, node: NodeLine) -> str:
         raise CheckSkipped("not tested: the cluster file has no [health] table")
     view = await health.look(node.name, node.address, node.check_port)
     if view.health is not Health.UP:
-        reason = classify(view.reason or str(view.health))
+        reason = view.reason or Reason(view.health)
         if reason.code is ReasonCode.TLS and reason.fix:
             raise CheckFailed(reason.problem, reason.fix[0].upper() + reason.fix[1:])
         rejected = reason.code in (ReasonCode.HTTP_NOT_FOUND, ReasonCode.HTTP_CLIENT_ERROR)
@@ -157,10 +157,10 @@ async def _check_setup(test: Callable[[], Awaitable[Verification]]) -> str:
 async def _check_answers(port: BalancerPort) -> tuple[BalancerView, str]:
     for _ in range(BALANCER_ATTEMPTS):
         view = await port.look()
-        if classify(view.reason).code is not ReasonCode.NO_ANSWER:
+        if view.reason.code is not ReasonCode.NO_ANSWER:
             break
     if view.health is not Health.UP:
-        reason = classify(view.reason or str(view.health))
+        reason = view.reason or Reason(view.health)
         if reason.code in (ReasonCode.PERMISSION_DENIED, ReasonCode.CONFIGURATION) and reason.fix:
             raise CheckFailed(reason.problem, reason.fix[0].upper() + reason.fix[1:])
         raise CheckFailed(reason)
@@ -195,7 +195,7 @@ async def _check_changes_last(port: BalancerPort, view: BalancerView, persists: 
         return "changes are written to its configuration"
     has_state_file = all(entry.saves_state for entry in view.servers)
     changes = "weights, added and removed servers" if has_state_file else "changes"
-    cause = classify(refusals[0])
+    cause = refusals[0]
     if cause.code is not ReasonCode.CONFIGURATION or not cause.fix:
         raise CheckWarned(f"a reload reverts {changes}: {cause}", LASTING_FIX)
     raise CheckWarned(f"a reload reverts {changes}: {cause.problem}", cause.fix[0].upper() + cause.fix[1:])
@@ -241,7 +241,7 @@ async def _check_probe(prober: Prober, is_health_check: bool, has_own_check: boo
     `has_own_check` says that the health check is one that was made for this application (probe_urls.py).
     """
     reply = await prober.port.look()
-    if classify(reply.reason).code in TUNNEL_FAILURES:
+    if reply.reason.code in TUNNEL_FAILURES:
         raise CheckFailed(reply.reason)
     if reply.status == HTTPStatus.TOO_MANY_REQUESTS:
         raise CheckFailed(reply.reason, RATE_LIMIT_FIX)

@@ -110,7 +110,7 @@ async def _check_key(shells: TrustsHosts, host: str, name: str) -> str:
     try:
         key = await shells.shown(host)
     except ShellError as error:
-        raise CheckFailed(str(error), default_fix=classify(str(error)).fix or DEFAULT_FIX_HINT) from None
+        raise CheckFailed(str(error), default_fix=error.reason.fix or DEFAULT_FIX_HINT) from None
     if key.trust == "unknown":
         fix = f"watchkeeper hosts trust {name.split(',')[0]}"
         raise CheckFailed(f"not trusted yet: {key.kind} {key.fingerprint}", fix)
@@ -124,7 +124,7 @@ async def _check_login(shell: Shell) -> str:
     try:
         return f"answers in {await measure_round_trip_ms(shell):.0f} ms"
     except ShellError as error:
-        reason = classify(str(error))
+        reason = error.reason
         default_fix = "Add this user's key there, or set another username in the [shell] table"
         raise CheckFailed(Reason(reason.problem, reason.code), reason.fix, default_fix) from None
 

@@ -6,7 +6,6 @@ from functools import partial
 
 from console.base.system.tasks import run_together
 from console.base.values.address import split
-from console.base.values.reason import classify
 from console.cluster.identity.nodes import NodeIndex
 from console.cluster.snapshot import Health
 from console.cluster.views import MemberView
@@ -107,6 +106,6 @@ async def _check_right(right: Right) -> str:
 async def _check_lease(port: KeepsLease) -> str:
     view = await port.lease.look()
     if view.health is not Health.UP:
-        fix = classify(view.reason).fix or "Check the rights of the configured users"
+        fix = view.reason.fix or "Check the rights of the configured users"
         raise CheckFailed(view.reason or "it cannot be read", default_fix=fix)
     return "can be read"

@@ -75,7 +75,7 @@ class RenewalInspector:
         try:
             return await self._judge_files(question)
         except Refused as refusal:
-            reason = classify(str(refusal))
+            reason = refusal.reason
             if reason.code is not ReasonCode.CONFIGURATION:
                 raise
             return CertificateTest(verification=Verification(False, hide_secrets(reason.problem)))

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from console.base.secrets import describe_plugin_failure, hide_secrets
 from console.base.system.tasks import run_together
-from console.base.values.reason import TUNNEL_FAILURES, ReasonCode, classify
+from console.base.values.reason import TUNNEL_FAILURES, ReasonCode
 from console.cluster.snapshot.inspection import Verification
 from console.ports.capabilities import supports
 from console.ports.protocols import Refused, ShellError, VerifiesConfiguration
@@ -68,7 +68,7 @@ async def run_test(test: Awaitable[Verification | None], timeout_s: float = TEST
     try:
         result = await asyncio.wait_for(test, timeout_s)
     except (Refused, ShellError) as problem:
-        result = Verification(None, str(problem), is_unanswered=classify(str(problem)).code in UNANSWERED_CODES)
+        result = Verification(None, str(problem), is_unanswered=problem.reason.code in UNANSWERED_CODES)
     except Exception as error:  # noqa: BLE001 - a plugin may raise anything
         result = Verification(None, describe_plugin_failure(error, timeout_s), is_unanswered=True)
     return result and replace(result, detail=hide_secrets(result.detail))

@@ -3,7 +3,6 @@
 from msgspec.structs import replace
 
 from console.base.system.tasks import run_together
-from console.base.values.reason import classify
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.installation import ComparedItemKind
 from console.cluster.snapshot.preparation import Corrections, NeededFile, Preparation
@@ -35,7 +34,7 @@ async def examine_files(plugins: PluginInstances, node: str, found: Preparation)
     try:
         files = await run_together(*(_examine_file(plugins, node, file) for file in corrections.files))
     except Refused as refusal:
-        return replace(found, corrections=replace(corrections, obstacle=classify(str(refusal)).problem))
+        return replace(found, corrections=replace(corrections, obstacle=refusal.reason.problem))
     return replace(found, corrections=replace(corrections, files=tuple(files)))
 
 

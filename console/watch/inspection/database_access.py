@@ -6,7 +6,7 @@ from itertools import chain, zip_longest
 
 from console.base.secrets import describe_plugin_failure, hide_secrets
 from console.base.system.tasks import run_together
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import Reason, ReasonCode
 from console.cluster.replication.database_access import list_servers_with_clients
 from console.cluster.snapshot import AppServer, Health, Snapshot
 from console.cluster.snapshot.database_access import AccessQuery, DatabaseAccess
@@ -42,7 +42,7 @@ async def read_database_access(
     async def ask(server: AppServer) -> DatabaseAccess:
         name = server.name
         if _is_host_silent(snapshot, server):
-            return DatabaseAccess(server=name, paths_problem="the host does not answer")
+            return DatabaseAccess(server=name, paths_problem=Reason("the host does not answer", ReasonCode.NO_ANSWER))
         try:
             async with asyncio.timeout(READ_TIMEOUT_S):
                 return await reader.read_database_access(name, is_running_by_address, _list_node_plugins(plugins, name))
@@ -57,7 +57,7 @@ async def read_database_access(
         A broken path refuses plans, and one timeout on a busy server does not prove it.
         """
         access = await ask(server)
-        is_slow = any(classify(path.port_problem).code is ReasonCode.NO_ANSWER for path in access.paths)
+        is_slow = any(path.port_problem.code is ReasonCode.NO_ANSWER for path in access.paths)
         repeated = await ask(server) if is_slow else access
         return repeated if repeated.paths else access
 

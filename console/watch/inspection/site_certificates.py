@@ -97,7 +97,7 @@ class SiteCertificateCheck:
         try:
             offered = await plugin.read_certificates(sorted({probe.get_certificate_name() for probe in self._probes}))
         except Refused as refusal:
-            reason = classify(str(refusal))
+            reason = refusal.reason
             return Verification(None, reason.problem, reason.fix, is_unanswered=reason.code in UNANSWERED_CODES)
         groups = await run_together(*(self._judge(probe, offered) for probe in self._probes))
         return max((result for group in groups for result in group), key=_rank_by_severity, default=None)

@@ -19,7 +19,7 @@ from typing import cast
 from msgspec.structs import replace
 
 from console.base.system.tasks import TaskOwner, run_together
-from console.base.values.reason import TUNNEL_FAILURES, ReasonCode, classify
+from console.base.values.reason import TUNNEL_FAILURES, Reason, ReasonCode
 from console.base.values.text import clean
 from console.cluster.availability.comparison import has_too_many_failures
 from console.cluster.availability.probe_slowdown import ProbeSlowdownDetector
@@ -49,7 +49,7 @@ RATE_LIMIT_MEMORY_S = 300.0
 """How long rounds begin with a single request after HTTP 429. One request confirms that status, after the pause."""
 INCONCLUSIVE_FIX = "set `expect_status` of the probe if that is the normal answer"
 NETWORK_FAILURE_CODES = (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED, ReasonCode.UNRESOLVED_NAME)
-LOCAL_TIMEOUT_REASON = "it timed out while this console did not run on time"
+LOCAL_TIMEOUT_REASON = Reason("it timed out while this console did not run on time")
 
 
 class Prober:
@@ -104,7 +104,7 @@ class Prober:
         replies = await self._make_round(self._choose_round_size(counted=counted, is_fault_counted=is_fault_counted))
         self._was_fault_counted = is_fault_counted
         self._totals = sum(map(count_answer, replies), self._totals)
-        if lost := [reply.reason for reply in replies if classify(reply.reason).code in TUNNEL_FAILURES]:
+        if lost := [reply.reason for reply in replies if reply.reason.code in TUNNEL_FAILURES]:
             self._forget_replies()
             return self._make_result(reason=lost[0])
         if all(map(self.lacks_setting, replies)):
@@ -276,7 +276,7 @@ def _add_failure(probe: Probe, result: SuccessState, reply: ProbeReply) -> Probe
 
 
 def is_timeout(reply: ProbeReply) -> bool:
-    return reply.failure is ProbeFailure.UNREACHED and classify(reply.reason).code is ReasonCode.NO_ANSWER
+    return reply.failure is ProbeFailure.UNREACHED and reply.reason.code is ReasonCode.NO_ANSWER
 
 
 def _is_rate_limited(reply: ProbeReply) -> bool:
@@ -285,13 +285,13 @@ def _is_rate_limited(reply: ProbeReply) -> bool:
 
 def is_failure_of_site(reply: ProbeReply) -> bool:
     """Whether a request has failed, and not because of this console's tunnel or its rate of requests."""
-    is_own = _is_rate_limited(reply) or classify(reply.reason).code in TUNNEL_FAILURES
+    is_own = _is_rate_limited(reply) or reply.reason.code in TUNNEL_FAILURES
     return reply.failure is not None and not is_own
 
 
 def is_conclusive_failure(reply: ProbeReply) -> bool:
     """Whether something accepted the connection and then failed, so this console's network is not the cause."""
-    is_unreached = reply.failure is ProbeFailure.UNREACHED and classify(reply.reason).code in NETWORK_FAILURE_CODES
+    is_unreached = reply.failure is ProbeFailure.UNREACHED and reply.reason.code in NETWORK_FAILURE_CODES
     return is_failure_of_site(reply) and not is_unreached
 
 

@@ -28,7 +28,7 @@ from console.base.secrets import hide_secrets
 from console.base.system.tasks import TaskOwner, run_together
 from console.base.values.freshness import get_reason
 from console.base.values.immutable import Immutable
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import Reason, ReasonCode
 from console.base.values.text import join_names
 from console.cluster.snapshot.failover import FailoverStatus, StandbyResult
 from console.ports.capabilities import supports
@@ -214,25 +214,27 @@ def _judge(sample: _Sample, peers: Sequence[_Sample], references: Sequence[Probe
     served = {address for peer in peers for address in peer.host.addresses if peer.listens_on(address)}
     closed = [address for address in sample.host.addresses if address in served and not sample.listens_on(address)]
     if closed and sample.listeners is not None:
-        return StandbyResult(node=node, fault=f"nothing listens on port {sample.port} of {join_names(closed)}")
+        return StandbyResult(node=node, fault=Reason(f"nothing listens on port {sample.port} of {join_names(closed)}"))
     quality = _rate(sample.reply)
-    reason = hide_secrets(get_reason(sample.reply))
+    reason = get_reason(sample.reply).convert_words(hide_secrets)
     if quality is not _Quality.MISSING and any(_rate(reply) > quality for reply in references):
         return StandbyResult(node=node, fault=reason)
     if quality > _Quality.WRONG:
         return StandbyResult(node=node)
     if sample.is_bound_to_virtual_address:
-        return StandbyResult(node=node, reason=f"it listens on port {sample.port}, but only on the virtual address")
+        return StandbyResult(
+            node=node, reason=Reason(f"it listens on port {sample.port}, but only on the virtual address")
+        )
     if is_timeout(sample.reply) and any(_rate(reply) > _Quality.WRONG for reply in references):
         return StandbyResult(node=node, fault=reason, is_silent=True)
     if quality is _Quality.MISSING:
-        return StandbyResult(node=node, reason=f"this console cannot reach its own address ({reason})")
-    return StandbyResult(node=node, reason=f"it fails ({reason}), but no other load balancer does better")
+        return StandbyResult(node=node, reason=Reason(f"this console cannot reach its own address ({reason})"))
+    return StandbyResult(node=node, reason=Reason(f"it fails ({reason}), but no other load balancer does better"))
 
 
 def _rate(reply: ProbeReply) -> _Quality:
     if is_conclusive_failure(reply):
-        return _Quality.UNTRUSTED if classify(reply.reason).code is ReasonCode.TLS else _Quality.WRONG
+        return _Quality.UNTRUSTED if reply.reason.code is ReasonCode.TLS else _Quality.WRONG
     if reply.failure:
         return _Quality.MISSING
     return _Quality.REFUSED if reply.is_inconclusive else _Quality.GOOD
@@ -248,4 +250,4 @@ def _choose_result(node: str, results: Sequence[StandbyResult]) -> StandbyResult
         return bool(result.fault) and not result.is_silent, result.has_passed, result.is_silent
 
     own = (result for result in results if result.node == node)
-    return max(own, key=rank, default=StandbyResult(node=node, reason="the cluster file has no probe for it"))
+    return max(own, key=rank, default=StandbyResult(node=node, reason=Reason("the cluster file has no probe for it")))

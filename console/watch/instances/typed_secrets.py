@@ -6,7 +6,7 @@ until it has copied the users.
 
 from collections.abc import Iterable
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import Reason, ReasonCode
 from console.cluster.snapshot import Health, Snapshot
 from console.config.clusterfile import ClusterFile
 
@@ -37,11 +37,11 @@ def list_questions(file: ClusterFile, snapshot: Snapshot) -> dict[str, str]:
     return {question: refused.get(question, "") for question in (*refused, *file.questions_by_key.values())}
 
 
-def _find_refusal(results: Iterable[tuple[Health, str]]) -> str | None:
-    refusal = ""
+def _find_refusal(results: Iterable[tuple[Health, Reason]]) -> Reason | None:
+    refusal = None
     for health, reason in results:
         if health is Health.UP:
             return None
-        if classify(reason).code in REFUSAL_CODES:
+        if reason.code in REFUSAL_CODES:
             refusal = reason
-    return refusal or None
+    return refusal

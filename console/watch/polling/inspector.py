@@ -4,9 +4,9 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable
 
-from console.base.secrets import describe_error, hide_secrets
+from console.base.secrets import describe_plugin_failure, hide_secrets
 from console.base.system.tasks import TaskOwner, run_together
-from console.base.values.reason import describe_timeout
+from console.base.values.reason import Reason
 from console.cluster.snapshot.questions import AccessQuestion, Inspection, Question
 from console.ports.protocols import Refused
 from console.watch.inspection.readers import InspectionReaders
@@ -81,11 +81,10 @@ class Inspector:
             async with asyncio.timeout(READ_TIMEOUT_S):
                 inspection = await readers.read(question)
         except Refused as refusal:
-            inspection = Inspection(request=question.request, problem=hide_secrets(str(refusal)))
-        except TimeoutError:
-            inspection = Inspection(request=question.request, problem=describe_timeout(READ_TIMEOUT_S))
+            problem = Reason(hide_secrets(refusal.reason), refusal.reason.code)
+            inspection = Inspection(request=question.request, problem=problem)
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything
-            inspection = Inspection(request=question.request, problem=f"its plugin failed: {describe_error(error)}")
+            inspection = Inspection(request=question.request, problem=describe_plugin_failure(error, READ_TIMEOUT_S))
         if readers is not self._get_readers():  # the cluster file has changed, and may name another host now
             return await self.read(question)
         self._ended_s[question] = time.monotonic()

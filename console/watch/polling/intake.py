@@ -6,7 +6,7 @@ from collections.abc import (
     Collection,
 )
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.availability.visibility import is_only_write_probe_late
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.observed import get_source_key, is_access_denied, is_unanswered
@@ -111,4 +111,4 @@ def _is_timeout(view: View) -> bool:
     if not isinstance(view, HealthView | BalancerView | MemberView):
         return False
     reason = view.itself.reason if isinstance(view, MemberView) else view.reason
-    return classify(reason).code is ReasonCode.NO_ANSWER
+    return reason.code is ReasonCode.NO_ANSWER

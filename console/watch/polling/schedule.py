@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 
 from console.base.values.freshness import is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health, Severity, Snapshot
 from console.cluster.snapshot.questions import ExtraReads
@@ -180,7 +180,7 @@ def _list_changed_nodes(before: Mapping[str, Health], now: Mapping[str, Health])
 
 def _list_closed_members(snapshot: Snapshot) -> set[str]:
     members = snapshot.replica_set.members
-    return {member.name for member in members if classify(member.reason).code is ReasonCode.CONNECTION_REFUSED}
+    return {member.name for member in members if member.reason.code is ReasonCode.CONNECTION_REFUSED}
 
 
 def _summarize_balancers(snapshot: Snapshot) -> object:

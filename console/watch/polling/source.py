@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from console.base.secrets import describe_error, hide_secrets
 from console.base.system.key_priority import KEY_PRIORITY
 from console.base.values.freshness import MAX_OBSERVATION_AGE_S, MAX_SPARE_MEMBER_AGE_S
-from console.base.values.reason import Reason, describe_timeout
+from console.base.values.reason import convert_words, describe_timeout
 from console.cluster.availability.meter import MIN_REQUESTS_PER_WINDOW
 from console.cluster.availability.requests import has_too_few_answers
 from console.cluster.identity.shared_machines import make_instance_id
@@ -197,8 +197,8 @@ class PolledSource:
                 view = self._make_failed_view(str(mismatch))
             except Exception as error:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch
                 view = self._make_failed_view(f"its plugin failed: {describe_error(error)}")
-            if (reason := getattr(view, "reason", "")) and (hidden := hide_secrets(reason)) != reason:
-                view = replace(view, reason=_keep_code(reason, hidden))  # it may quote an answer
+            if (reason := getattr(view, "reason", "")) and hide_secrets(reason) != reason:
+                view = replace(view, reason=convert_words(reason, hide_secrets))  # it may quote an answer
             await KEY_PRIORITY.give_way()  # before the read counts as finished, because plans wait for that
             self.last_read_s = start_s
             self._read_duration_s = time.monotonic() - start_s
@@ -232,13 +232,6 @@ class PolledSource:
             with suppress(TimeoutError):
                 async with asyncio.timeout(left_s):
                     await self._woken.wait()
-
-
-def _keep_code(reason: str, hidden: str) -> str:
-    """Return the reason without its secrets, but with its code and its fix, on which the next step depends."""
-    if not isinstance(reason, Reason):
-        return hidden
-    return Reason(hide_secrets(reason.problem), reason.code, fix=hide_secrets(reason.fix))
 
 
 def _is_failed(view: View) -> bool:

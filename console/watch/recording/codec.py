@@ -12,7 +12,7 @@ import msgspec
 from console.base.secrets import hide_secrets, list_secret_values
 from console.base.values.bytesize import format_bytes
 from console.base.values.nested import map_texts
-from console.base.values.reason import convert_words, from_stored_text, to_stored_text
+from console.base.values.reason import convert_words, decode_reason, from_stored_text, to_stored_text
 from console.base.values.text import make_printable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.stored import StoredSnapshot
@@ -114,8 +114,10 @@ def decompress_stream(
 
 def _decode_json[DecodedT](document: bytes, kind: type[DecodedT]) -> DecodedT:
     if kind is Snapshot:
-        return cast(DecodedT, msgspec.json.decode(document, type=StoredSnapshot, strict=False).restore())
-    return msgspec.json.decode(document, type=kind, strict=False)
+        return cast(
+            DecodedT, msgspec.json.decode(document, type=StoredSnapshot, strict=False, dec_hook=decode_reason).restore()
+        )
+    return msgspec.json.decode(document, type=kind, strict=False, dec_hook=decode_reason)
 
 
 def _read_text(text: str) -> str:

@@ -11,7 +11,7 @@ from functools import lru_cache
 import msgspec
 
 from console.base.values.masking import SECRET_MASK
-from console.base.values.reason import convert_words, from_stored_text, to_stored_text
+from console.base.values.reason import convert_words, decode_reason, from_stored_text, to_stored_text
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.questions import AccessQuestion
 from console.cluster.snapshot.stored import StoredSnapshot
@@ -27,7 +27,7 @@ def mask_document(document: bytes) -> bytes:
     """Return a recorded document with its quotes masked again. An invalid document stays invalid."""
     if b'"strings":[{' in document:
         with suppress(ValueError, RecursionError):
-            stored = msgspec.json.decode(document, type=StoredSnapshot, strict=False)
+            stored = msgspec.json.decode(document, type=StoredSnapshot, strict=False, dec_hook=decode_reason)
             for address in _find_false_hosts(stored.restore()):
                 document = document.replace(msgspec.json.encode(address), msgspec.json.encode(SECRET_MASK))
     return QUOTING_FIELD_PATTERN.sub(lambda found: found[1] + _mask_string(found[2]), document)

@@ -134,7 +134,7 @@ class CertificateReader:
                 return PublicKey(path, problem=NO_OPENSSL_REASON)
             key = PEM_PATTERN.search((await self._run([PRINT_PUBLIC_KEY], path)).stdout)
         except api.Refused as refusal:
-            return PublicKey(path, problem=api.classify(str(refusal)))
+            return PublicKey(path, problem=refusal.reason)
         if key is None:
             return PublicKey(path, problem=api.Reason(f"the key in {api.clean(path)} is missing, or needs a password"))
         return PublicKey(path, b64decode(key[1]))

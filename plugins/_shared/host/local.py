@@ -6,7 +6,7 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Sequence
 from contextlib import suppress
 
-from console.api import Completed, ShellError, copy_safe_environment, run_together
+from console.api import Completed, Reason, ReasonCode, ShellError, copy_safe_environment, run_together
 from plugins._shared.host.output import read_output
 
 
@@ -24,7 +24,8 @@ class LocalShell:
             async with asyncio.timeout(timeout_s):
                 stdout, stderr = await _communicate(process, stdin)
         except TimeoutError:
-            raise ShellError(f"{argv[0]} did not finish within {timeout_s:g} s and was killed") from None
+            problem = f"{argv[0]} did not finish within {timeout_s:g} s and was killed"
+            raise ShellError(Reason(problem, ReasonCode.NO_ANSWER)) from None
         finally:
             if process.returncode is None:
                 process.kill()

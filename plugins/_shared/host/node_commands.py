@@ -19,6 +19,8 @@ from console.api import (
     Context,
     HostCommand,
     Permission,
+    Reason,
+    ReasonCode,
     Refused,
     ScriptStep,
     Shell,
@@ -154,8 +156,8 @@ class CommandRunner:
         try:
             return await self._send(send_change, self.make_command(argv, stdin=stdin))
         except TimeoutError:
-            message = f"did not finish within {self._deadline_s:g} s"
-            raise Unclear(f"'{self.format_command(argv)}' on {self.host_label} {message}") from None
+            message = f"'{self.format_command(argv)}' on {self.host_label} did not finish within {self._deadline_s:g} s"
+            raise Unclear(Reason(message, ReasonCode.NO_ANSWER)) from None
         except ShellError as problem:
             raise Unclear(f"{error_prefix}{problem}" if error_prefix else str(problem)) from None
 

@@ -103,7 +103,7 @@ class RootFiles:
                 argv, stdin=stdin
             )
         except api.Unclear:  # its message can quote the whole script
-            raise api.Unclear(f"{failure}: the host has not answered") from None
+            raise api.Unclear(api.Reason(f"{failure}: the host has not answered", api.ReasonCode.NO_ANSWER)) from None
         if result.status:
             raise api.Refused(f"{failure}: {describe_failure(replace(result, stdout=''))}")
         if task != "read":

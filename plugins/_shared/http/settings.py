@@ -20,6 +20,7 @@ from console.api import (
     expand_home,
     make_client_context,
 )
+from console.internal_api import ReasonError
 from plugins._shared.tunnel import fail_on_tunnel_loss
 
 MAX_BODY_BYTES = 64 * 1024
@@ -27,7 +28,7 @@ REASON_BY_HTTP_STATUS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIE
 LOOPBACK_HOSTS = ("127.0.0.1", "::1", "localhost")
 
 
-class RequestError(Exception):
+class RequestError(ReasonError):
     """There is no answer, or not the expected one; the message has the reason."""
 
     def __init__(self, reason: str, health: Health = Health.DOWN, *, sent: bool = True) -> None:

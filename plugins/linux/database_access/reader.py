@@ -34,7 +34,7 @@ async def read_access(
     result = await CommandRunner(shell, DEADLINE_S).run(["sh", "-s"], stdin=script, calls_sudo=True)
     lines = result.stdout.splitlines()
     if "end" not in lines:
-        raise ReadError(f"the test did not finish: {describe_failure(result)}")
+        raise ReadError(api.Reason(f"the test did not finish: {describe_failure(result)}", api.ReasonCode.NO_ANSWER))
     paths = tuple(sorted(_parse_paths(lines), key=lambda path: path.address))
     is_outside_container = bool(containers) and "container" not in lines
     problem = ""
@@ -92,7 +92,8 @@ def _parse_paths(lines: Sequence[str]) -> Iterator[api.DatabasePath]:
     for line in lines:
         match line.split("|"):
             case ["path", address, ips, problem]:
-                yield api.DatabasePath(address=address, ips=tuple(sorted(ips.split())), port_problem=problem.lower())
+                reason = api.classify(problem.lower())
+                yield api.DatabasePath(address=address, ips=tuple(sorted(ips.split())), port_problem=reason)
 
 
 def _parse_strings(output: str, *, uses_php: bool) -> Iterator[api.ConnectionString]:

@@ -129,8 +129,10 @@ class MemberAccess:
         except DRIVER_ERRORS as error:
             if get_error_code(error) == UNAUTHORIZED_CODE:
                 problem = f"the monitoring user lacks the privilege {privilege}; {MISSING_PERMISSION_HINT}"
+            elif is_connection_error(error):
+                problem = api.Reason(f"{member} does not answer", api.ReasonCode.NO_ANSWER)
             else:
-                problem = f"{member} does not answer" if is_connection_error(error) else _describe_error(error)
+                problem = _describe_error(error)
             raise api.Refused(problem) from None
 
     async def read_process(self, member: str) -> MongodProcess:

@@ -51,7 +51,8 @@ async def verify_configuration(
     Without a unit, the next start is taken to be like that of the process.
     """
     if (source := unit or process) is None:
-        raise api.Refused("mongod does not answer, and has no unit with its arguments")
+        problem = "mongod does not answer, and has no unit with its arguments"
+        raise api.Refused(api.Reason(problem, api.ReasonCode.NO_ANSWER))
     if process:
         if not unit and not process.get_option("config"):
             return api.Verification(True, "mongod was started without a configuration file")

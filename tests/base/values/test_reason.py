@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.api import Health, Reason, ReasonCode, classify
+from console.api import NO_REASON, Health, HealthView, Reason, ReasonCode, classify
+from console.base.values.reason import decode_reason, to_stored_text
 from console.change.planning.plan_storage import encode_plan
 from console.change.values.plan import Check
 from console.cli.common.echo import echo_json
@@ -49,3 +50,20 @@ async def test_it_is_printed_and_stored_as_plain_text(tmp_path: Path, capsys: py
             checks=(Check(name="lease", ok=False, actual=reason, expected=""),),
         )
     assert encode_plan(plan)["checks"][0]["value"] == "read-only; allow changes"
+
+
+def test_a_plain_text_gets_its_code_when_a_value_is_made_or_copied() -> None:
+    view = HealthView(server="app1", health=Health.DOWN, reason="Connection refused")
+    assert view.reason.code is ReasonCode.CONNECTION_REFUSED
+    assert replace(view, reason="No route to host").reason.code is ReasonCode.NO_ANSWER
+    assert replace(view, reason="").reason.code is ReasonCode.OTHER
+
+
+def test_a_stored_reason_keeps_its_code_and_an_older_text_gets_one() -> None:
+    reason = Reason("connection refused by the proxy", ReasonCode.HTTP_DENIED, fix="log in", separator=": ")
+    opened = decode_reason(Reason, to_stored_text(reason))
+    assert (opened, opened.code, opened.fix) == (reason, ReasonCode.HTTP_DENIED, "log in")
+    assert decode_reason(Reason, "not read yet").code is ReasonCode.NOT_READ
+    assert to_stored_text(NO_REASON) == ""
+    with pytest.raises(TypeError, match="expected a text"):
+        decode_reason(Reason, 7)

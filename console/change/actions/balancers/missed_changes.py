@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.change.actions.pools.persist import WRITE_TIMEOUT_S
 from console.change.operations.balancers.checks import find_balancer
@@ -152,5 +152,5 @@ def _list_lacking_servers(target: BalancerView, source: BalancerView, restore: R
 def _check_is_read(target: BalancerView) -> Iterator[Check]:
     """Yield a warning for a configuration that is still being read, so that the plan waits for it."""
     for backend in target.pools:
-        if classify(backend.refuses_lines).code is ReasonCode.NOT_READ:
+        if backend.refuses_lines.code is ReasonCode.NOT_READ:
             yield Check.from_failed_read(f"configuration file of {target.balancer}", backend.refuses_lines)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from console.base.values.immutable import Immutable
-from console.base.values.reason import CONNECTION_FAILURES, ReasonCode, classify
+from console.base.values.reason import CONNECTION_FAILURES, ReasonCode
 from console.base.values.text import join_names
 from console.change.actions.nodes.checks import check_service, check_service_permission
 from console.change.actions.nodes.service import find_node
@@ -52,7 +52,7 @@ class NodeToStart(Immutable, kw_only=True):
         views = [view for _, view in self.member.seen_by] if self.member else []
         opinions += [view.health for view in views if (view.heartbeat_age_s or 0.0) <= self.heartbeat_interval_s]
         opinions += [entry.check for entry in self.app_server.known_pool_entries] if self.app_server else []
-        code = classify(part.reason).code
+        code = part.reason.code
         return code if Health.UP not in opinions and code in CONNECTION_FAILURES else None
 
     @property
@@ -149,7 +149,7 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
     for role in (roles.member, roles.app_server, roles.balancer, spare):
         if role is not None:
             health = role.health
-            reason = role.reason
+            reason: str = role.reason
             if isinstance(role, Member) and health is Health.UNKNOWN and is_unreachable_by_all(role):  # not read yet
                 health = Health.DOWN
                 reason = f"no answer to {join_names(peer for peer, _ in role.seen_by)}"

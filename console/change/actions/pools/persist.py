@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from msgspec.structs import replace
 
 from console.base.values.immutable import Immutable
-from console.base.values.reason import PASSING_CAUSES, ReasonCode, classify
+from console.base.values.reason import PASSING_CAUSES, Reason, ReasonCode
 from console.base.values.text import join_names
 from console.change.operations.pools.configuration_operations import LineEdit, WriteConfigLines, must_last
 from console.change.operations.pools.configuration_proofs import ConfigLinesReverted, HasConfigLines
@@ -50,18 +50,17 @@ class Obstacle(Immutable):
     """Why a change does not last on one load balancer."""
 
     balancer: str
-    reason: str
+    reason: Reason
     fix: str = ACCESS_FIX
 
     @classmethod
-    def from_reason(cls, balancer: str, reason: str) -> Obstacle:
+    def from_reason(cls, balancer: str, reason: Reason) -> Obstacle:
         """Return the obstacle for this reason, with its fix.
 
         Permissions cannot help against a fault of the files themselves, so such a reason brings its own fix.
         """
-        cause = classify(reason)
-        has_own_fix = cause.code is ReasonCode.CONFIGURATION and cause.fix
-        return cls(balancer, reason, cause.fix if has_own_fix else ACCESS_FIX)
+        has_own_fix = reason.code is ReasonCode.CONFIGURATION and reason.fix
+        return cls(balancer, reason, reason.fix if has_own_fix else ACCESS_FIX)
 
 
 def keeps_state(snapshot: Snapshot, entry: PoolMember, admin: Admin) -> bool:
@@ -89,12 +88,12 @@ def persist_withdrawal(snapshot: Snapshot, server: AppServer, admin: Admin, para
     for location in volatile:
         backend = _find_backend(snapshot, location)
         if backend.lasts:
-            obstacles.append(Obstacle(location.balancer, "it stores no drain", "leave out `--sticky keep`"))
+            obstacles.append(Obstacle(location.balancer, Reason("it stores no drain"), "leave out `--sticky keep`"))
         elif overruled := _find_override(backend, location.balancer, location.server, Admin.MAINT):
             obstacles.append(overruled)
         elif not explain_unwritable(backend, location.server) and not backend.line_written(location.server):
             problem = f"its configuration has no line for {location.server}"
-            obstacles.append(Obstacle(location.balancer, problem, "add that line"))
+            obstacles.append(Obstacle(location.balancer, Reason(problem), "add that line"))
     steps = []
     if edits:
         step = make_write_step(f"disable {_name_server(snapshot, edits)} in the configuration", edits)
@@ -117,7 +116,7 @@ def persist_return(snapshot: Snapshot, server: AppServer, parameters: Parameters
     for entry in server.entries:
         if entry in by_hand and not is_forced:
             fix = f"remove `disabled` there, or run `ready {name} --persist {FORCE}`"
-            obstacles.append(Obstacle(entry.balancer, f"its configuration disables {name}", fix))
+            obstacles.append(Obstacle(entry.balancer, Reason(f"its configuration disables {name}"), fix))
         elif obstacle := _find_return_obstacle(snapshot, entry):
             obstacles.append(obstacle)
     steps = []
@@ -153,7 +152,7 @@ def persist_lines(
         override = _find_backend(snapshot, location).find_override(location.server)
         if override and override.weight == weight:
             problem = f"its state file {override.path} has another weight for {location.server}"
-            obstacles.append(Obstacle(location.balancer, problem, SAVE_FIX))
+            obstacles.append(Obstacle(location.balancer, Reason(problem), SAVE_FIX))
     for added in (each.location for each in edits if _find_line(snapshot, each.location) is None):
         overruled = _find_override(_find_backend(snapshot, added), added.balancer, added.server, Admin.READY)
         obstacles += [overruled] if overruled else []
@@ -219,10 +218,11 @@ def _plan_edits(
     return edits, obstacles
 
 
-def explain_unwritable(backend: Backend, server: str) -> str | None:
+def explain_unwritable(backend: Backend, server: str) -> Reason | None:
     """Why the line of a server cannot be written; None: it can."""
     uneditable = backend.find_uneditable_line(server)
-    return uneditable.reason or None if uneditable else backend.refuses_lines or None
+    reason = uneditable.reason if uneditable else backend.refuses_lines
+    return reason or None
 
 
 def _find_return_obstacle(snapshot: Snapshot, entry: PoolMember) -> Obstacle | None:
@@ -231,11 +231,11 @@ def _find_return_obstacle(snapshot: Snapshot, entry: PoolMember) -> Obstacle | N
     if overruled := _find_override(backend, entry.balancer, entry.server, Admin.READY):
         return overruled
     if entry.saved and not entry.dynamic and entry.saved.predict_save(Admin.READY).admin is not Admin.READY:
-        return Obstacle(entry.balancer, entry.saved.explain_refusal(Admin.READY) or "")
+        return Obstacle(entry.balancer, Reason(entry.saved.explain_refusal(Admin.READY) or ""))
     uneditable = backend.find_uneditable_line(entry.server)
     if uneditable and uneditable.is_disabled is not False and not entry.dynamic:
         return Obstacle.from_reason(entry.balancer, uneditable.reason)
-    failure = "" if backend.uneditable else _find_read_failure(backend)
+    failure = None if backend.uneditable else _find_read_failure(backend)
     return Obstacle.from_reason(entry.balancer, failure) if failure else None
 
 
@@ -245,9 +245,11 @@ def _find_override(backend: Backend, balancer: str, server: str, admin: Admin) -
     if override is None or admin not in override.states:
         return None
     if not override.is_read:
-        return Obstacle(balancer, f"its state file {override.path} cannot be read", "let this user read that file")
+        return Obstacle(
+            balancer, Reason(f"its state file {override.path} cannot be read"), "let this user read that file"
+        )
     problem = f"its state file {override.path} has another state for {server}"
-    return Obstacle(balancer, problem, SAVE_FIX)
+    return Obstacle(balancer, Reason(problem), SAVE_FIX)
 
 
 def _report_obstacles(obstacles: Sequence[Obstacle], effect: str) -> PoolChange:
@@ -261,7 +263,7 @@ def _report_obstacles(obstacles: Sequence[Obstacle], effect: str) -> PoolChange:
     if known := [obstacle for obstacle in obstacles if obstacle not in unread]:
         balancers = join_names(obstacle.balancer for obstacle in known)
         first = known[0]
-        problem = classify(first.reason).problem
+        problem = first.reason.problem
         checks.append(
             Check(
                 name=LASTING_CHECK_NAME,
@@ -277,14 +279,14 @@ def _report_obstacles(obstacles: Sequence[Obstacle], effect: str) -> PoolChange:
     return PoolChange(checks=tuple(merge_checks((), checks)), risks=tuple(risks))
 
 
-def _is_unread(reason: str) -> bool:
-    return classify(reason).code in PASSING_CAUSES
+def _is_unread(reason: Reason) -> bool:
+    return reason.code in PASSING_CAUSES
 
 
-def _find_read_failure(backend: Backend) -> str | None:
+def _find_read_failure(backend: Backend) -> Reason | None:
     """Why its lines are unknown although it has a file. One of them may disable the server."""
-    has_failed = not backend.written and classify(backend.refuses_lines).code is not ReasonCode.OTHER
-    return backend.refuses_lines or None if has_failed else None
+    has_failed = not backend.written and backend.refuses_lines.code is not ReasonCode.OTHER
+    return backend.refuses_lines if has_failed else None
 
 
 def _find_backend(snapshot: Snapshot, entry: PoolMember | BackendServer) -> Backend:

@@ -10,7 +10,7 @@ Example: with `balance source` in one of two backends, `add-server` writes a lin
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from console.base.values.reason import PASSING_CAUSES, classify
+from console.base.values.reason import PASSING_CAUSES
 from console.base.values.text import join_names
 from console.change.actions.pools.persist import Parameters, explain_unwritable, keeps_state
 from console.change.operations.balancers.pool_state import make_balancer_view
@@ -91,4 +91,4 @@ def _can_edit(snapshot: Snapshot, location: BackendServer) -> bool:
     if backend is None or not backend.closed_line:
         return False
     reason = explain_unwritable(backend, location.server)
-    return not reason or classify(reason).code in PASSING_CAUSES
+    return not reason or reason.code in PASSING_CAUSES

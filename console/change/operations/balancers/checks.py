@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.base.values.freshness import describe_age, is_fresh, is_not_read_yet
-from console.base.values.reason import Reason, ReasonCode, classify
+from console.base.values.reason import Reason, ReasonCode
 from console.base.values.text import join_names
 from console.change.operations.balancers.pool_state import (
     explain_balancer_not_ready,
@@ -141,7 +141,7 @@ def check_standby(snapshot: Snapshot, name: str) -> Iterator[Check]:
 def check_hang_has_ended(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """Yield a failed check if a running load balancer still has the hang for which it was taken out."""
     balancer = find_balancer(snapshot, name)
-    if find_unrepaired_fault(snapshot, name) and classify(balancer.reason).code is ReasonCode.NO_ANSWER:
+    if find_unrepaired_fault(snapshot, name) and balancer.reason.code is ReasonCode.NO_ANSWER:
         fix = f"if it hangs, run `restart {name}`; otherwise {describe_connection_fix(name)}"
         yield Check(name=f"answer of {name}", ok=False, actual=balancer.reason, expected="any", fix=fix)
 

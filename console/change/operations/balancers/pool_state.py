@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from msgspec import field
 
+from console.base.values.freshness import UNLISTED_REASON
 from console.base.values.immutable import Immutable
 from console.change.operations.pools.operations import (
     AddServers,
@@ -70,7 +71,7 @@ def make_balancer_view(snapshot: Snapshot, name: str) -> BalancerView:
     """One load balancer of a snapshot, as its plugin reports it."""
     balancer = snapshot.find_balancer(name)
     if balancer is None:
-        return BalancerView(balancer=name, health=Health.UNKNOWN, reason="not in the cluster file")
+        return BalancerView(balancer=name, health=Health.UNKNOWN, reason=UNLISTED_REASON)
     return BalancerView(
         balancer=name,
         health=balancer.health,

@@ -10,7 +10,6 @@ from msgspec.structs import replace
 from console.base.secrets import hide_secrets, list_secret_values
 from console.base.values.duration import format_rounded_duration
 from console.base.values.immutable import Immutable
-from console.base.values.reason import classify
 from console.base.values.text import clean, shorten_middle
 from console.change.values.proof import Proof, ProofMonitor, ProofResult, is_outdated, make_no_data_result
 from console.cluster.snapshot import Snapshot
@@ -144,7 +143,7 @@ class _OutputFollower:
         try:
             state, text = await self._plugins.get_command_port().read_state(command.node, command.id)
         except Refused as problem:
-            cause = clean(hide_secrets(classify(str(problem)).problem))
+            cause = clean(hide_secrets(problem.reason.problem))
             waiting = "waiting for its boot" if self._proof.boot_id else f"the command continues there ({cause})"
             message = f"{describe_place(command)} does not answer; {waiting}"
             return ProofResult(False, message, output=self._result.output)

@@ -11,7 +11,7 @@ Example: the source db2 is stopped. The wait goes on, and names `start db2`. If 
 from msgspec.structs import replace
 
 from console.base.values.duration import format_rounded_duration
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.change.values.proof import ProofResult, is_outdated, make_no_data_result
 from console.cluster.replication.reachability import find_members_with_wrong_key, is_unreachable_by_all
@@ -122,7 +122,7 @@ def _has_exited(snapshot: Snapshot, member: Member) -> bool:
 
     Its port is then closed, no member has heard of it for a while, and nothing is about to start it.
     """
-    if classify(member.reason).code is not ReasonCode.CONNECTION_REFUSED or not is_unreachable_by_all(member):
+    if member.reason.code is not ReasonCode.CONNECTION_REFUSED or not is_unreachable_by_all(member):
         return False
     node = snapshot.find_node(member.name)
     activity = snapshot.lease.activity if snapshot.lease else None
@@ -134,7 +134,7 @@ def _has_exited(snapshot: Snapshot, member: Member) -> bool:
 
 def _is_starting(member: Member) -> bool:
     """Whether the member has not begun its sync yet. It refuses every login until it has copied the users."""
-    has_no_users = classify(member.reason).code is ReasonCode.LOGIN_REFUSED
+    has_no_users = member.reason.code is ReasonCode.LOGIN_REFUSED
     return has_no_users or (member.health is Health.UP and member.state in STARTING_STATES)
 
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from console.base.values.freshness import UNLISTED_REASON, is_not_read_yet
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.freshness import is_not_read_yet
+from console.base.values.reason import ReasonCode
 from console.cluster.replication.reachability import is_seen_up
 from console.cluster.routing.serving import ServerEntry
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, ServiceState, Snapshot
@@ -21,7 +21,7 @@ def describe_connection_fix(name: str) -> str:
 
 def describe_unread_fix(part: AppServer | Balancer) -> str:
     """Return the fix for a part that cannot be read: in its own files if the fault is there, or else the connection."""
-    reason = classify(part.reason)
+    reason = part.reason
     if reason.code is ReasonCode.CONFIGURATION and reason.fix:
         return f"{reason.fix} on {part.name}"
     return describe_connection_fix(part.name)
@@ -35,7 +35,7 @@ def suggest_repair(snapshot: Snapshot, part: AppServer | Balancer) -> str:
     """Return the fix for a part that was not seen up recently. Only actions that its node supports are named."""
     name = part.name
     node = snapshot.find_node(name)
-    if part.reason == UNLISTED_REASON:
+    if part.reason.code is ReasonCode.UNLISTED:
         return f"add {name} to the cluster file, so that its health is checked"
     if part.health is Health.UP or is_not_read_yet(part):
         return RETRY_FIX

@@ -11,7 +11,7 @@ lb2. If a firewall only keeps the console from lb1, which still holds the addres
 
 from console.base.values.abridged import Abridged
 from console.base.values.freshness import get_reason, is_fresh
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import join_names
 from console.change.operations.pools.fixes import describe_unread_fix
 from console.change.values.plan import Check
@@ -72,7 +72,7 @@ def _may_refuse_only_console(snapshot: Snapshot, server: AppServer) -> bool:
 
     The firewall that keeps the console from a load balancer may reject its health checks too.
     """
-    if classify(server.reason).code is not ReasonCode.CONNECTION_REFUSED:
+    if server.reason.code is not ReasonCode.CONNECTION_REFUSED:
         return False
     node = snapshot.find_node(server.name)
     if node and (node.is_in_restart_loop or node.service_state in (ServiceState.STOPPED, ServiceState.PARTIAL)):

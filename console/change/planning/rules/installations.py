@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.base.values.freshness import NOT_READ_YET_REASON
+from console.base.values.reason import Reason
 from console.change.actions.nodes.installation_checks import (
     NO_VERSION_FIX,
     SAME_ON_ALL_SERVERS_TEXT,
@@ -24,7 +25,7 @@ from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.installation import ComparedItemKind, Installation
 
-NO_SSH_ACCESS_REASON = "the cluster file gives no SSH access to it"
+NO_SSH_ACCESS_REASON = Reason("the cluster file gives no SSH access to it")
 UNCOMPARED_KEY_FIX = (
     "`watchkeeper config test` shows why; correct [application], or set `key_files = []` there if there is no key"
 )

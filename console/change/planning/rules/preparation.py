@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from console.base.values.abridged import Abridged
-from console.base.values.reason import ReasonCode, classify
+from console.base.values.reason import ReasonCode
 from console.base.values.text import pluralize
 from console.change.actions.members.candidate import list_setup_checks
 from console.change.actions.nodes.installation_checks import check_items
@@ -140,7 +140,7 @@ def _list_denials(snapshot: Snapshot, node: Node) -> Iterator[str]:
     if node.start_stop_denial_reason:
         yield "service"
     if own := snapshot.find_installation(node.name):
-        yield from (item.title for item in own.items if classify(item.read_error).code is ReasonCode.PERMISSION_DENIED)
+        yield from (item.title for item in own.items if item.read_error.code is ReasonCode.PERMISSION_DENIED)
 
 
 def _make_check(draft: Draft, node: Node, found: Preparation) -> Check:

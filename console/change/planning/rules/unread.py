@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator
 from msgspec.structs import replace
 
 from console.base.values.freshness import NOT_READ_YET_REASON
-from console.base.values.reason import CONNECTION_FAILURES, Reason, ReasonCode, classify
+from console.base.values.reason import CONNECTION_FAILURES, Reason, ReasonCode
 from console.change.operations.pools.operations import find_pool_member
 from console.change.operations.pools.skipped_balancers import list_backend_servers
 from console.change.planning.draft import Draft
@@ -95,7 +95,7 @@ def _find_installation_failure(snapshot: Snapshot, server: str) -> str | None:
     if installation is None:
         return NOT_READ_YET_REASON
     errors = (item.read_error for item in installation.items)
-    return installation.reason or next((error for error in errors if classify(error).code in CONNECTION_FAILURES), None)
+    return installation.reason or next((error for error in errors if error.code in CONNECTION_FAILURES), None)
 
 
 def _report_missing_measurement(name: str, member: Member) -> Check:

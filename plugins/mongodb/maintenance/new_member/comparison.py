@@ -109,7 +109,7 @@ async def _read_config(host: MemberHost, unit: MongodUnit, path: str) -> str | N
     try:
         return await file.read()
     except api.Refused as problem:
-        if api.classify(str(problem)).code is api.ReasonCode.NO_ANSWER:
+        if problem.reason.code is api.ReasonCode.NO_ANSWER:
             raise
     with suppress(api.Refused):
         return await replace(file, sudo=(await make_root_runner(host)).uses_sudo).read()
