@@ -21,7 +21,7 @@ from console.change.engine.saved_states import settle_state_files
 from console.change.engine.step_runner import StepRunner
 from console.change.journal import JournalError, events
 from console.change.planning.plan_storage import encode_plan
-from console.change.planning.registry import ACTIONS
+from console.change.planning.registry import ACTIONS, find_action
 from console.change.sharing.content import PlanInput
 from console.change.sharing.sharing import RunTakenOver
 from console.change.values.events import EventKind, join_sentences
@@ -141,7 +141,8 @@ def _make_first_event(plan: Plan, mode: RunMode, step: int, fence: int | None) -
     begin |= {"impact": plan.impact.summary, "grade": plan.impact.grade}
     if mode is RunMode.RESUME:
         return events.PlanResumed(**begin)
-    return events.PlanConfirmed(title=plan.title, plan=encode_plan(plan), **begin)
+    shared = {name: str(plan.parameters[name]) for name in find_action(plan.action).summary_parameters}
+    return events.PlanConfirmed(title=plan.title, plan=encode_plan(plan), summary_parameters=shared or None, **begin)
 
 
 async def _record_end(run: Run, cluster: LiveCluster, outcome: Outcome, message: str) -> tuple[Outcome, str]:

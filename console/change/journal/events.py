@@ -104,6 +104,8 @@ class PlanConfirmed(RunBegin, tag="plan.confirmed"):
     title: str = ""
     plan: Any = None
     """The whole plan, so that another process can resume it."""
+    summary_parameters: dict[str, str] | None = None
+    """The parameters that its action shares with other consoles, which do not get the plan."""
 
     @property
     def texts(self) -> tuple[str | None, ...]:

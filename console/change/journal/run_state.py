@@ -44,6 +44,8 @@ class RunState(Immutable, kw_only=True):
     target: str = ""
     title: str = ""
     """The title of its plan, with the new values: `Resize db2 to 3 GiB`; empty if the journal has none."""
+    summary_parameters: tuple[tuple[str, str], ...] = ()
+    """The parameters that its action shares with other consoles."""
     reason: str
     plan_hash: str = ""
     outcome: Outcome
@@ -80,6 +82,7 @@ class RunState(Immutable, kw_only=True):
         results = (r for r in records if isinstance(r.event, events.StepResult) and not r.event.is_withdrawn)
         proofs = (record for record in records if isinstance(record.event, events.StepVerified))
         impacts = (r.event.client_impact for r in reversed(records) if isinstance(r.event, events.PlanFinished))
+        confirmed = next((r.event for r in work if isinstance(r.event, events.PlanConfirmed)), events.PlanConfirmed())
         runbook_name = first.event.name if isinstance(first.event, events.RunbookBegan) else ""
         return cls(
             run_id=first.run_or_runbook_id,
@@ -91,7 +94,8 @@ class RunState(Immutable, kw_only=True):
             action=f"runbook {runbook_name}" if runbook_name else main.action or first.kind,
             effect=main.effect,
             target=main.target or "",
-            title=next((r.event.title for r in work if isinstance(r.event, events.PlanConfirmed)), ""),
+            title=confirmed.title,
+            summary_parameters=tuple((confirmed.summary_parameters or {}).items()),
             reason=next((record.reason for record in records if record.reason), ""),
             plan_hash=main.plan_hash or "",
             outcome=Outcome.CORRUPT if first.corruption_reason else _determine_outcome(work, end),
@@ -148,7 +152,7 @@ class RunState(Immutable, kw_only=True):
     @property
     def action_and_target(self) -> str:
         """The action with its target, such as `drain app2`."""
-        return name_change(self.action, self.target, self.title)
+        return name_change(self.action, self.target, self.title, dict(self.summary_parameters))
 
     @property
     def explanation(self) -> str:

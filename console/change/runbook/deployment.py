@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from console.base.values.outcome import Outcome
 from console.base.values.text import inflect, join_names
-from console.change.actions.nodes.copy_file import COPY_NAME, get_copied_path, make_copy_question
+from console.change.actions.nodes.copy_file import COPY_NAME, make_copy_question
 from console.change.journal import Journal
 from console.change.journal.past_changes import MAX_RECORDS
 from console.change.journal.stage_numbers import get_rolled_back_key
@@ -135,7 +135,7 @@ def read_unloaded_files(journal: Journal | None, team: TeamBoard, snapshot: Snap
             else:
                 places |= {(get_machine_name(snapshot.nodes, node), path) for node in nodes}
     for copied in _list_open_copies(team.list_runs_of_others()):
-        place = get_machine_name(snapshot.nodes, copied.target), get_copied_path(copied.title)
+        place = get_machine_name(snapshot.nodes, copied.target), dict(copied.parameters).get("to", "")
         if place not in loaded_since or loaded_since[place] < copied.at:
             places.add(place)
     return places

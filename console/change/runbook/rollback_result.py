@@ -94,8 +94,8 @@ def list_leftovers(
 ) -> Iterator[Difference]:
     """What these rollbacks have left, because they are impossible or have not run (rules 1 to 3)."""
     for rollback in rollbacks:
-        for unit in list_stale_processes(progress, rollback, snapshot):
-            machine = get_machine_name(snapshot.nodes, unit.rpartition(" on ")[2])
+        for unit, node in list_stale_processes(progress, rollback, snapshot):
+            machine = get_machine_name(snapshot.nodes, node)
             yield Difference(machine, f"{unit} has not been restarted since the files were restored", is_certain=False)
         if rollback.is_settled(progress):
             continue

@@ -15,6 +15,7 @@ from console.change.runbook.progress import RunbookProgress
 from console.change.runbook.rollback import PendingRollback
 from console.cluster.snapshot import Node, Snapshot
 from console.cluster.snapshot.machines import find_machine
+from console.cluster.snapshot.node import ServicePart
 
 
 async def read_process_ids(session: RunbookSession, task: StageTask) -> dict[str, int] | None:
@@ -28,19 +29,31 @@ async def read_process_ids(session: RunbookSession, task: StageTask) -> dict[str
     return _list_process_ids(await session.refresh(*names), targets) if names else None
 
 
-def list_stale_processes(progress: RunbookProgress, rollback: PendingRollback, snapshot: Snapshot) -> list[str]:
-    """The units that have started after the work which this rollback has reversed, and not again since."""
+def list_stale_processes(
+    progress: RunbookProgress, rollback: PendingRollback, snapshot: Snapshot
+) -> list[tuple[str, str]]:
+    """The units, with their nodes, that have started after the work that this rollback has reversed, and not since."""
     if rollback.task is None or not (rollback.is_work and rollback.is_settled(progress)):
         return []
     before_work = progress.process_ids.get(rollback.key, {})
     before_rollback = progress.process_ids.get(rollback.task.key, {})
-    running = {unit: id for unit, id in _list_process_ids(snapshot, rollback.nodes).items() if id}
-    return [unit for unit, id in running.items() if before_work.get(unit, id) != id == before_rollback.get(unit)]
+    stale = []
+    for node in _list_nodes(snapshot, rollback.nodes):
+        for part in node.service_parts:
+            unit = _name_unit(part, node)
+            has_started_after_work = before_work.get(unit, part.process_id) != part.process_id
+            if part.process_id and has_started_after_work and part.process_id == before_rollback.get(unit):
+                stale.append((unit, node.name))
+    return list(dict.fromkeys(stale))
+
+
+def _name_unit(part: ServicePart, node: Node) -> str:
+    return f"{part.name} on {node.name}"
 
 
 def _list_process_ids(snapshot: Snapshot, targets: Iterable[str]) -> dict[str, int]:
     nodes = _list_nodes(snapshot, targets)
-    return {f"{part.name} on {node.name}": part.process_id for node in nodes for part in node.service_parts}
+    return {_name_unit(part, node): part.process_id for node in nodes for part in node.service_parts}
 
 
 def _list_nodes(snapshot: Snapshot, targets: Iterable[str]) -> Iterator[Node]:

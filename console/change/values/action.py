@@ -191,6 +191,8 @@ class Action(Immutable, kw_only=True):
     """Finds what restores the snapshot from before a completed plan; None: nothing does."""
     capabilities: tuple[type, ...] = ()
     """The protocols that the plugins of its tier must have."""
+    summary_parameters: tuple[str, ...] = ()
+    """The parameters that the summary of a run shows to other consoles. They must never contain a secret."""
     question_types: tuple[type[Question], ...] = ()
     """What is read from its target only for its plans. The tests before a start or a stop follow from its effect."""
     make_question: Callable[[str, Mapping[str, ParameterValue]], Question | None] = lambda target, given: None

@@ -6,6 +6,7 @@ A cluster file has format 1, like the runs up to 0.8.0: one line with version, c
 """
 
 import hashlib
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Annotated, Any
 
@@ -48,6 +49,8 @@ class ChangeSummary(Immutable, kw_only=True):
     ended_at_s: UnixTime | None = None
     """When it ended; None while it runs, and in the documents of version 0.7.0 and earlier."""
     client_impact: str = ""
+    parameters: tuple[tuple[str, str], ...] = ()
+    """The `summary_parameters` of its action. Always empty in the documents of version 0.8.0 and earlier."""
 
     @property
     def at(self) -> datetime:
@@ -59,7 +62,7 @@ class ChangeSummary(Immutable, kw_only=True):
 
     @property
     def action_and_target(self) -> str:
-        return name_change(self.action, self.target, self.title)
+        return name_change(self.action, self.target, self.title, dict(self.parameters))
 
     @property
     def activity(self) -> Activity:
@@ -74,9 +77,13 @@ class ChangeSummary(Immutable, kw_only=True):
         return self.has_ended_hold or (self.outcome == Outcome.DONE and self.activity.effect is Effect.READY)
 
 
-def name_change(action: str, target: str, title: str) -> str:
-    """Return the action with its target. A reboot is stored as a command, and only its title tells them apart."""
-    is_reboot = action == "run-command" and title.startswith("Reboot ")
+def name_change(action: str, target: str, title: str, parameters: Mapping[str, str]) -> str:
+    """Return the action with its target, or `reboot` for a command of that kind.
+
+    Versions up to 0.8.0 have stored no parameters in a summary, so only the title shows their reboots.
+    """
+    is_reboot_kind = parameters["kind"] == "reboot" if "kind" in parameters else title.startswith("Reboot ")
+    is_reboot = action == "run-command" and is_reboot_kind
     return f"{'reboot' if is_reboot else action} {target}".strip()
 
 

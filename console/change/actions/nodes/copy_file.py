@@ -55,11 +55,6 @@ def _make_backup_question(target: str, parameters: Mapping[str, ParameterValue])
     return BackupQuestion(target, str(parameters["to"]), int(parameters[BACKUP_PARAMETER]))
 
 
-def get_copied_path(title: str) -> str:
-    """The path in the title of a copy, which is all that the summary of a colleague's run has."""
-    return title.removeprefix("Copy ").rpartition(" on ")[0]
-
-
 def plan_copy(snapshot: Snapshot, target: str, parameters: Mapping[str, ParameterValue]) -> Plan:
     """Plan the copy; the plan has no step if the host has that file already. Raises PlanError."""
     if not snapshot.find_node(target):
@@ -156,6 +151,7 @@ COPY_ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=plan_copy,
     find_reversal=None,
+    summary_parameters=("to",),
     make_question=lambda target, given: make_copy_question(target, given) if given else None,
     parameters=tuple(_list_parameters(copy="The path on this machine", owner="Its owner", mode="Its mode")),
     list_targets=lambda snapshot: (),

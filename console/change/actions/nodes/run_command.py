@@ -185,6 +185,7 @@ ACTION = Action(
     effect=Effect.OTHER,
     draft_plan=make_plan,
     find_reversal=None,
+    summary_parameters=("kind",),
     make_question=make_question,
     parameters=(
         _make_text_parameter("command", "Its words, quoted as for a shell"),
