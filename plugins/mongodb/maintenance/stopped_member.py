@@ -18,7 +18,7 @@ async def find_next_data_path(host: MemberHost, membership: Membership) -> str:
         if not host.data_path:
             fix = "set `data_path` in its [[nodes]] table to its data directory on the host"
             problem = f"{host.node} does not answer, and no unit has the arguments of its mongod: {fix}"
-        raise api.Refused(api.Reason(problem, api.ReasonCode.NO_ANSWER))
+            raise api.Refused(api.Reason(problem, api.ReasonCode.NO_ANSWER))
         return require_absolute_path(host.data_path)
     path = await _read_data_path(host, unit, membership)
     if host.data_path:
